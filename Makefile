@@ -47,36 +47,36 @@ thorough: setup  ## run all tests, including the longest ones, with every lab on
 	@CLUSTERLAB_THOROUGH=1 $(PYTEST) -n 3 $(ARGS)
 
 extra-check: setup  ## run the further cases that `.ci/run` leaves out, in under an hour (ARGS=--changed: only for the packages that you changed)
-	@$(PY) -m tests.ci extra $(ARGS)
+	@$(PY) -m tools.ci extra $(ARGS)
 
 release-check: setup  ## try every lab, exercise, experiment and platform, which takes hours (ARGS=--resume continues; ARGS=--help: other options)
-	@$(PY) -m tests.ci release $(ARGS)
+	@$(PY) -m tools.ci release $(ARGS)
 
 check: setup lint-js  ## check lint, formatting, types, import rules and wording (ARGS=--write fixes what it can)
 	@$(if $(ARGS),$(BIN)/nbstripout --keep-id solutions/*/*.ipynb)
 	@$(BIN)/ruff format $(if $(ARGS),,--check) || { echo "Run 'make check ARGS=--write' to fix the formatting." >&2; exit 1; }
 	@$(BIN)/ruff check $(if $(ARGS),--fix)
 	@$(BIN)/mypy
-	@$(PY) -m tests.wording
+	@$(PY) -m tools.wording
 	@$(PY) -m pytest -q $(SOURCE_CHECKS)
 
 lint-js: setup  ## lint and format JavaScript and CSS (ARGS=--write fixes what it can)
 	@command -v npx > /dev/null || { echo "The JavaScript linter needs Node.js 26, with npm. Install it from nodejs.org and try again." >&2; exit 1; }
 	@npx --yes @biomejs/biome@2.6.13 check --error-on-warnings $(ARGS)
-	@$(PY) -m tests.views.bundle $(if $(ARGS),,--check)
+	@$(PY) -m tools.bundle $(if $(ARGS),,--check)
 
 bundle: setup  ## rebuild the views' JavaScript bundles after a change in clusterlab/views/js (ARGS=--debug doesn't minify them)
-	@$(PY) -m tests.views.bundle $(ARGS)
+	@$(PY) -m tools.bundle $(ARGS)
 
 golden: setup  ## regenerate the expected output of the golden scenarios and of the manual's examples
 	@$(PY) -m pytest -q --rewrite tests/protocols/test_scenarios.py tests/test_manual.py $(ARGS)
 	@git --no-pager diff --stat; git status --short tests/scenarios
 
 labs: setup  ## generate labs/ from solutions/
-	@$(PY) -m tests.labs.generate
+	@$(PY) -m tools.labs.generate
 
 bench: setup  ## benchmark the kit against its peers (ARGS="--only install" measures the time to the first leader)
-	@$(PY) -m tests.bench $(ARGS)
+	@$(PY) -m tools.bench $(ARGS)
 
 site: setup  ## build the website in dist/site (ARGS=--manual: only the pages, quickly; ARGS=--help: other options)
 	@$(PY) -m website $(ARGS)
@@ -92,7 +92,7 @@ lock: setup  ## regenerate all lock files (ARGS=--upgrade picks newer versions)
 	@git --no-pager diff --stat --exit-code -- requirements.lock binder/requirements.txt $(REAL) $(CASSANDRA) website && echo "No versions changed."; true
 
 tool: setup  ## list the tools for authors and maintainers, or run one (ARGS="answers 14/acceptor")
-	@$(PY) -m tests.tools $(ARGS)
+	@$(PY) -m tools $(ARGS)
 
 clean:  ## remove .venv and build artifacts, but keep your labs and progress
 	@rm -rf .venv 2>/dev/null || [ -z "$$(ls -A .venv)" ]  # in the dev container, it is a mount point

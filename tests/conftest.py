@@ -19,11 +19,12 @@ from clusterlab.exercises.check import passing_answers
 from clusterlab.real import programs, slurm
 from clusterlab.real.cassandra.installation import HOME, Installation
 from clusterlab.workspace import progress
-from tests import browser, changes, scheduling, tiers
+from tests import scheduling, tiers
 from tests.effort import THOROUGH, scaled
-from tests.processes import describe, kill_all, leaked_processes, mark_session
 from tests.races import Races
 from tests.scheduling import PROGRAM_MARKS
+from tools import browser, changes
+from tools.processes import describe, kill_all, leaked_processes, mark_session
 
 # Other processes share the cores, so a time limit for one example says nothing. Only a thorough run
 # tries new examples, so that a failure never lands on an unrelated change.

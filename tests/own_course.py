@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from clusterlab._authoring.scaffold import create_course
 from clusterlab.exercises import catalog, courses
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 EXERCISE = "50/highest"
 CORRECT = "self.number = m.number if m.number > self.number else self.number"

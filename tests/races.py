@@ -20,11 +20,15 @@ from types import FrameType
 
 import pytest
 
-from tests.changes import ROOT
+from tools.changes import ROOT
 
 CACHE_KEY = "clusterlab/tests-without-threads"
 SWITCH_INTERVAL_S = 1e-5
-RULES = {str(ROOT / "clusterlab"): (0.03, 0.03), str(ROOT / "tests"): (0.1, 0.2)}
+RULES = {
+    str(ROOT / "clusterlab"): (0.03, 0.03),
+    str(ROOT / "tests"): (0.1, 0.2),
+    str(ROOT / "tools"): (0.1, 0.2),
+}
 """By folder, the chance of a delay on the first visit to a line, and the longest delay in seconds.
 
 A test has few lines, so its delays can be long enough for a background task to tick many times.

@@ -18,10 +18,10 @@ from typing import Any
 
 import pytest
 
+from tools.processes import NICENESS
+
 PROGRAM_MARKS = ("ray", "browser", "real", "cassandra", "slurm")
 REAL_TIME_WORKERS = 2
-NICENESS = 5
-"""Leaves a third of the usual share of a busy core, which the time limits allow for."""
 SHARES_FIXTURES = re.compile(r"tests/(fuzz/test_shrinker|real/test_etcd|programs/test_)")
 """Files whose tests share slow fixtures, so that they stay together even with `--dist load`."""
 PLAN_FILE = pytest.StashKey[Path]()

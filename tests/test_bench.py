@@ -13,11 +13,11 @@ from types import SimpleNamespace
 import pytest
 from rich.console import Console
 
-import tests.bench
-from tests.bench import design, heartbeats, release, requests
-from tests.bench.failover import QUIET_S, gap_after
-from tests.bench.machine import ROOT
-from tests.bench.results import Comparison, Section, table
+import tools.bench
+from tools.bench import design, heartbeats, release, requests
+from tools.bench.failover import QUIET_S, gap_after
+from tools.bench.machine import ROOT
+from tools.bench.results import Comparison, Section, table
 
 BEATS = 7
 
@@ -82,7 +82,7 @@ def test_a_release_replaces_the_package_but_not_the_measuring_code(tmp_path) -> 
     with release.versions(section, "HEAD") as paths:
         for name, path in paths.items():
             with_probe = f"{path}{os.pathsep}{tmp_path}"
-            package, bench = release.call(with_probe, probe, "clusterlab", "tests.bench")
+            package, bench = release.call(with_probe, probe, "clusterlab", "tools.bench")
             assert (Path(package).parents[1] == ROOT) is (name == release.OURS)
             assert Path(bench).parents[2] == ROOT
     with release.versions(section, "no-such-release") as paths:
@@ -98,8 +98,8 @@ def test_the_outage_is_the_longest_gap_that_ends_after_the_kill() -> None:
 
 @pytest.mark.extra
 def test_importing_the_benchmark_has_no_side_effects_or_optional_dependencies() -> None:
-    names = [f"tests.bench.{m.name}" for m in pkgutil.iter_modules(tests.bench.__path__)]
-    assert "tests.bench.heartbeats" in names
+    names = [f"tools.bench.{m.name}" for m in pkgutil.iter_modules(tools.bench.__path__)]
+    assert "tools.bench.heartbeats" in names
     for name in names:
         importlib.import_module(name)
     heavy = {"ray", "simpy", "pysyncobj", "playwright"}

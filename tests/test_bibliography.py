@@ -19,7 +19,7 @@ from functools import cache
 
 import pytest
 
-from tests.wording import CHECKED, ROOT, _files
+from tools.wording import CHECKED, ROOT, _files
 
 PAGE = "docs/bibliography.md"
 YEAR = r"(?:19\d\d|20[0-2]\d)(?![\w-])"

@@ -3,15 +3,17 @@
 import subprocess
 from pathlib import Path
 
-from tests import changes
-from tests.changes import ROOT
+from tools import changes
+from tools.changes import ROOT
 
 
 def test_every_module_and_lab_has_a_place_with_tests():
     sources = [*ROOT.glob("clusterlab/*/**/*.py"), *ROOT.glob("solutions/*/*.ipynb")]
     for place in changes.places_for(path.relative_to(ROOT).as_posix() for path in sources):
         assert any((ROOT / place).glob("test_*.py")), place
-    assert all((ROOT / place).exists() for place in changes.OTHER_PLACES.values())
+    for source, place in changes.OTHER_PLACES.items():
+        assert (ROOT / source).exists()
+        assert (ROOT / place).exists()
     changed = ["tests/sim/test_a.py", "tests/views/conftest.py", "clusterlab/views/js/a.js", "x"]
     assert changes.places_for(changed) == ("tests/sim/test_a.py", "tests/views/")
 

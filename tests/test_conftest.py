@@ -11,7 +11,7 @@ import pytest
 from clusterlab.live.machine import is_alive
 from tests.conftest import compare
 from tests.effort import THOROUGH
-from tests.processes import MARK, kill_all, leaked_processes, mark_session, marked_processes
+from tools.processes import MARK, kill_all, leaked_processes, mark_session, marked_processes
 
 ROOT = Path(__file__).parent.parent
 

@@ -18,8 +18,8 @@ ROOT = Path(__file__).parent.parent
 FUNCTION_LINES_MAX = 75
 LONG_FUNCTIONS = {"explore"}  # most of its lines are parameters
 
-TOP_LEVEL = {"labs", "clusterlab", "solutions", "tests", "binder", "website", "Makefile"} | {
-    "pyproject.toml", "requirements.lock", "README.md", "LICENSE", "docs",
+TOP_LEVEL = {"labs", "clusterlab", "solutions", "tests", "tools", "binder", "website"} | {
+    "Makefile", "pyproject.toml", "requirements.lock", "README.md", "LICENSE", "docs",
 }  # fmt: skip
 
 # Home directories and working directories of one machine; Binder's user is the same everywhere.
@@ -117,7 +117,7 @@ def test_browser_tests_wait_for_conditions() -> None:
     ]
     code = {path: (ROOT / path).read_text("utf-8") for path in tests if path.suffix == ".py"}
     found = [path for path in code if re.search(r"\.wait_for_timeout\(", code[path])]
-    assert not found, f"Use `expect`, or `wait_until` from tests/browser.py: {found}"
+    assert not found, f"Use `expect`, or `wait_until` from tools/browser.py: {found}"
 
 
 def test_no_file_contains_a_machine_specific_path() -> None:

@@ -10,7 +10,7 @@ ROOT = Path(__file__).parent.parent
 # Not by an option of pytest: it imports every module and searches all names in it, in each worker.
 WITH_EXAMPLES = [
     ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
-    for folder in ("clusterlab", "tests/bench")
+    for folder in ("clusterlab", "tools/bench")
     for path in sorted((ROOT / folder).rglob("*.py"))
     if ">>> " in path.read_text("utf-8")
 ]

@@ -15,9 +15,9 @@ from clusterlab.protocols.raft import Raft
 from clusterlab.workspace.lab_tasks import asked_in
 from clusterlab.workspace.old_progress import exercise_name
 from tests import pages
-from tests.labs.generate import unlisted
 from tests.pages import BLOCK
-from tests.tools import TOOLS
+from tools.__main__ import TOOLS
+from tools.labs.generate import unlisted
 
 ROOT = Path(__file__).parent.parent
 PAGES = [ROOT / "README.md", ROOT / "labs" / "README.md", *sorted((ROOT / "docs").glob("*.md"))]

@@ -18,7 +18,7 @@ from packaging.utils import canonicalize_name, parse_wheel_filename
 from packaging.version import Version
 
 import clusterlab
-from tests.lowest import USES_DEPENDENCIES
+from tools.platforms.lowest import USES_DEPENDENCIES
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -88,7 +88,7 @@ DISTRIBUTIONS = {
 """The distribution of each module whose name differs from its distribution's."""
 BUILT_IN = {*sys.stdlib_module_names, "js", "pyodide", "pyodide_kernel"}
 """Modules that come with Python, here or in the browser."""
-OURS = {"clusterlab", "tests", "website"}
+OURS = {"clusterlab", "tests", "tools", "website"}
 IMPORT = re.compile(r"^ *(?:from (\w+)[\w.]* import |import (\w+))", re.MULTILINE)
 
 
@@ -147,7 +147,9 @@ def test_every_dependency_has_a_lower_bound() -> None:
 
 
 def test_the_tests_and_the_site_declare_what_they_import() -> None:
-    imported = imported_distributions("tests") + imported_distributions("website")
+    imported = [
+        pair for top in ("tests", "tools", "website") for pair in imported_distributions(top)
+    ]
     assert "hypothesis" in dict(imported)
     written_by_tests = {"ds101", "raft", "snapshots"}  # the last two are in solutions/project
     allowed = declared("test", "bench", "dev", "real", "cassandra") | written_by_tests

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.wording import name_problems, problems
+from tools.wording import name_problems, problems
 
 SENTENCE = "Its patience runs out."
 

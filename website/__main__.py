@@ -5,7 +5,7 @@ import shutil
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.website.visit import SMOKE_LAB, extra_test, reload_repeatedly, smoke_test, visit
+from tools.website.visit import SMOKE_LAB, extra_test, reload_repeatedly, smoke_test, visit
 from website import browser, game, lab_pages, lectures, manual, questions
 from website.paths import SITE, WORK
 from website.tools import install_tools

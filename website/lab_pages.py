@@ -17,7 +17,7 @@ from nbformat import NotebookNode, v4
 from clusterlab._authoring.release import MAP_CELL
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.workspace.progress import VARIABLE as PROGRESS_VARIABLE
-from tests.labs.client import client_of
+from tools.labs.client import client_of
 from website import topics
 from website.kernel import MARK
 from website.links import for_browser, relink, relink_html

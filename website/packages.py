@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
 
-from tests.browser import browser, find_browser
-from tests.website.server import served
+from tools.browser import browser, find_browser
+from tools.website.server import served
 from website.archives import ARCHIVE, packed, write_archives
 from website.paths import HERE, ROOT
 

@@ -35,7 +35,7 @@ MIB = 1024 * 1024
 
 # Enough for a live cluster (MEMORY_WANTED_MIB), and for JupyterLab, which may not be running yet.
 LIVE_MEMORY_MIB = 1024
-# Memory for each learner, with JupyterLab and a kernel, as tests/shared_server.py measures it.
+# Memory for each learner, with JupyterLab and a kernel, as `make tool ARGS=shared-server` measures.
 LEARNER_MIB, LIVE_LEARNER_MIB = 120, 650
 # The fraction of a CPU that five idle live nodes and their view use.
 LIVE_CPU_CORES = 0.2

@@ -27,7 +27,7 @@ A change to the runner must keep these guarantees, which `tests/runner/`, `tests
 - No process, file or folder outlives a check, even after an interrupt.
 - A failure before the learner's code starts is never blamed on the learner.
 - A submission can't read solutions, seeds or other files, change files, open connections, keep
-  hidden state, forge its verdict or make the checker run code. `tests/sample_class.py` tries 23
+  hidden state, forge its verdict or make the checker run code. `tools/sample_class.py` tries 23
   such cheats.
 - A result is the same with and without the sandbox, and in every run. So graded searches are
   limited by states and steps, not by time.

@@ -30,7 +30,7 @@ from clusterlab.exercises.hints import hints, with_help
 from clusterlab.exercises.source.answer_code import find_attempts
 from clusterlab.notebook.prediction import check_prediction
 from tests.own_course import forgetting_courses, new_course
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 PARTS = """
 from clusterlab import volatile

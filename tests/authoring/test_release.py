@@ -9,7 +9,7 @@ import pytest
 from clusterlab._authoring import glossary, interview_answers, release
 from clusterlab.core.errors import ScenarioError
 from clusterlab.interviews.questions import questions
-from tests.labs import generate
+from tools.labs import generate
 
 ROOT = Path(__file__).parents[2]
 

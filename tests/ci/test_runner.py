@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from clusterlab.live.machine import is_alive
-from tests.ci import __main__ as command_line
-from tests.ci import runner as runner_module
-from tests.ci import steps
-from tests.ci.requirements import Requirement
-from tests.ci.runner import INTERRUPTED, Runner, Step
+from tools.ci import __main__ as command_line
+from tools.ci import runner as runner_module
+from tools.ci import steps
+from tools.ci.requirements import Requirement
+from tools.ci.runner import INTERRUPTED, Runner, Step
 
 pytestmark = pytest.mark.long
 
@@ -200,7 +200,7 @@ def test_steps_are_selected_by_name_or_pattern(capsys):
 
 def test_only_the_steps_for_the_changed_packages_are_selected(capsys, monkeypatch):
     def selected(*places):
-        monkeypatch.setattr("tests.changes.changed_places", lambda: places)
+        monkeypatch.setattr("tools.changes.changed_places", lambda: places)
         monkeypatch.setenv("PYTEST_ADDOPTS", "")
         assert command_line.main("extra", ["--changed", "--json"]) == 0
         return capsys.readouterr().out

@@ -12,8 +12,8 @@ import yaml
 
 from clusterlab.cli import parser
 from tests.ci.installed_wheel import SESSIONS
-from tests.ci.steps import BUDGET_MINUTES, CI, RELEASE, ROOT, SUITES
-from tests.tools import TOOLS
+from tools.__main__ import TOOLS
+from tools.ci.steps import BUDGET_MINUTES, CI, RELEASE, ROOT, SUITES
 
 MAKEFILE = (ROOT / "Makefile").read_text(encoding="utf-8")
 PREREQUISITES = {
@@ -21,7 +21,7 @@ PREREQUISITES = {
 }
 DOCUMENTED = set(re.findall(r"(?m)^([a-z-]+):.*## ", MAKEFILE))
 RUN_INDIRECTLY = {
-    "lab": ("tests/bench/install.py", '["make", "lab"]'),
+    "lab": ("tools/bench/install.py", '["make", "lab"]'),
     "extra-check": (".github/workflows/release-check.yml", "make extra-check"),
     "release-check": (".github/workflows/release-check.yml", "make release-check"),
 }

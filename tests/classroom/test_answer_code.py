@@ -13,7 +13,7 @@ from clusterlab.exercises.source.answer_code import CODE_MAX
 from clusterlab.exercises.source.grader_warning import warning_for
 from clusterlab.protocols.raft import Raft, RequestVote
 from clusterlab.workspace import progress
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 CHECK = "check_exercise('12/histories', answer)"
 

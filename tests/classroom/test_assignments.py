@@ -24,7 +24,7 @@ from tests.own_course import (
     new_course,
     submission,
 )
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 TASK = 'title = "Homework"\n[[tasks]]\nkind = "exercise"\nname = "15/step-down"\npoints = 2\n'
 

@@ -37,7 +37,7 @@ from tests.own_course import (
     submission,
 )
 from tests.releases.archives import files_of
-from tests.sample_class import ROOT, notebook
+from tools.sample_class import ROOT, notebook
 
 SOLUTIONS = {path.name[:2]: path for path in labs_in(ROOT / "solutions")}
 TEMPLATES = {path.name[:2]: path for path in labs_in(ROOT / "labs")}

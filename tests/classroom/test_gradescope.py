@@ -31,7 +31,7 @@ from tests.own_course import (
     new_course,
     submission,
 )
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 HEADER = (
     'title = "H"\ndue = 2030-01-31T23:59:00-05:00\nsecret = "a secret that students never see"\n'

@@ -21,7 +21,7 @@ from clusterlab.core.node import Deliver, Message, Node, durable, restart, step,
 from clusterlab.exercises.catalog import answers, exercises
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.raft import Raft, RequestVote
-from tests.sample_class import answer_cells, cheating_cells, notebook
+from tools.sample_class import answer_cells, cheating_cells, notebook
 
 TASK = "02/lamport"
 

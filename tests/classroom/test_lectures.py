@@ -28,9 +28,9 @@ from clusterlab.exercises.decisions import Decision
 from clusterlab.real.ports import free_port
 from clusterlab.sim import Simulation
 from clusterlab.workspace import my_labs
-from tests.browser import LIMIT_MS, browser
 from tests.classroom.pages import ScreenTab, Tab
-from tests.website import old_links
+from tools.browser import LIMIT_MS, browser
+from tools.website import old_links
 
 
 @cache
@@ -82,7 +82,7 @@ def test_a_lecture_keeps_its_plan_and_its_secrets(give, name):
     recorded = {link for link in old_links.recorded_lecture_places() if f"/{name}-" in link}
     present = old_links.lecture_places(name, slides)
     assert not recorded - present, "Links must last. Forward these in website/redirects.txt."
-    assert not present - recorded, "Add these links to tests/website/old_links.txt."
+    assert not present - recorded, "Add these links to tools/website/old_links.txt."
 
     desk = give(name)
     projector, phone = ScreenTab(desk.room), Tab(desk.room, "a")

@@ -17,7 +17,7 @@ from clusterlab.classroom.grading.tasks.assignment import Assignment
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from tests.own_course import forgetting_courses
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 CLASS = {"Ann": ("a", "Unsafe"), "Ben": ("b", "Unsafe"), "Zoë": ("c", "Stuck")}
 GROUP = "GROUP of 2"

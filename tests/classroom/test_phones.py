@@ -12,7 +12,7 @@ from clusterlab.classroom.sharing.lecture import Lecture
 from clusterlab.classroom.sharing.lecture_file import Slide
 from clusterlab.classroom.sharing.room import stage_of
 from clusterlab.classroom.sharing.slides import Attack, Vote
-from tests.browser import LIMIT_MS, browser, wait_until
+from tools.browser import LIMIT_MS, browser, wait_until
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 

@@ -31,7 +31,7 @@ from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.exercises.source.answer_code import find_attempts
 from clusterlab.project.stage import ScriptedTest
 from clusterlab.project.stages import STAGES, find_tests
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 CODE = '''
 def decide(a, b):

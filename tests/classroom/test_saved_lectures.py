@@ -14,8 +14,8 @@ from clusterlab.classroom.sharing.handout import handout_page
 from clusterlab.classroom.sharing.lecture_file import Slide
 from clusterlab.classroom.sharing.moments import find_moments, moment_page
 from clusterlab.classroom.sharing.slides import Attack, Vote
-from tests.browser import browser
 from tests.classroom.test_lecture_keys import CRASH, NODE, Hall, slides
+from tools.browser import browser
 
 KEYS = {
     "next": ("PageDown", "PageDown"),

@@ -35,9 +35,9 @@ from clusterlab.fuzz import fuzz_model
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.byzantine import Report
 from clusterlab.workspace import progress
-from tests.browser import LIMIT_MS, browser
 from tests.classroom.pages import ScreenTab, Tab
 from tests.own_course import forgetting_courses, new_course
+from tools.browser import LIMIT_MS, browser
 
 COLORS = "Which colour has the leader?", ["blue", "<b>orange</b>"]
 

@@ -15,7 +15,7 @@ from clusterlab.classroom.sharing.lecture import Lecture
 from clusterlab.classroom.sharing.lecture_file import find_lecture, load_slides
 from clusterlab.classroom.sharing.page_assets import room_style
 from clusterlab.classroom.sharing.slide_html import DRAWN_NOTATIONS
-from tests.browser import browser
+from tools.browser import browser
 
 PNG = "iVBORw0KGgo="
 VOTE = "from clusterlab.classroom.sharing.slides import *\nVote('Why?', options=['a', 'b'])"

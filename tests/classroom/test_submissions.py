@@ -15,7 +15,7 @@ from clusterlab.classroom.grading.submissions.layouts import Student
 from clusterlab.classroom.grading.submissions.reading import read_class
 from clusterlab.core.errors import ScenarioError
 from clusterlab.workspace.my_labs import labs_folder
-from tests.sample_class import notebook
+from tools.sample_class import notebook
 
 LAB = "15_raft_election"
 

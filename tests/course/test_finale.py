@@ -29,7 +29,7 @@ from clusterlab.exercises.feedback import Feedback
 from clusterlab.exercises.source.fingerprint import fingerprint
 from clusterlab.protocols.ticket_shop import AvailableShop, two_offices
 from clusterlab.workspace import progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 METHODS = ("handle_higher_term", "on_request_vote", "is_up_to_date")
 METHODS += ("has_entry", "merge_entries", "advance_commit_index")

@@ -23,7 +23,7 @@ from clusterlab.course.shop import count_tickets
 from clusterlab.exercises import catalog
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.workspace import progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 FINISHED = path_of("solutions", "33").with_name("my_raft.py")
 FILE = Path("my_raft.py")

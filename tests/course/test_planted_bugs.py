@@ -20,8 +20,8 @@ from clusterlab.experiments.raft.models import (
     within_two_terms,
 )
 from clusterlab.experiments.raft.reads import ReadsLocally
-from tests.course.planted_bugs import scores
 from tests.course.planted_bugs.registry import all_bugs
+from tools.bugs import planted
 
 BUGS = all_bugs()
 RELEASED = """
@@ -82,7 +82,7 @@ def test_a_buggy_class_is_caught_by_its_property(name: str) -> None:
     caught = mutant.search(mutant.broken, None)
     assert caught.property == mutant.caught_by
     assert caught.trace is not None
-    assert not scores.is_longer(mutant, caught)
+    assert not planted.is_longer(mutant, caught)
 
 
 @pytest.mark.long

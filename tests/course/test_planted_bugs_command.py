@@ -16,9 +16,9 @@ from clusterlab.core.node import Message, Node, Timer, volatile
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.protocols.raft import ElectionTimeout, Raft
 from tests.course.planted_bugs import raft_replication as replication
-from tests.course.planted_bugs import scores
 from tests.course.planted_bugs.registry import PlantedBug
 from tests.course.planted_bugs.searches import BugSearch, SearchResult, by_model, by_seeds
+from tools.bugs import planted
 
 # --- builders ------------------------------------------------------------------------------------
 
@@ -152,7 +152,7 @@ WRONG: list[tuple[dict[str, Any], str]] = [
 def test_the_command_fails_if(
     changes: dict[str, Any], problem: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert scores.main([], {"T1": toy(**changes)}) == 1
+    assert planted.main([], {"T1": toy(**changes)}) == 1
     out = capsys.readouterr().out
     assert problem in out
     assert "0 of 1 mutants killed" in out
@@ -162,14 +162,14 @@ def test_the_command_fails_if_a_kill_takes_too_long() -> None:
     slow = dataclasses.replace(always_violated(Counts, None), seconds=61.0)
     passing = dataclasses.replace(slow, property=None, seconds=1.0)
     mutant = toy(search=lambda node, progress: slow if node is CountsOn else passing)
-    assert scores.score_of(mutant).problems == ("it took 61 s of CPU, and the limit is 60 s",)
-    assert scores.score_of(mutant, seconds=70).killed
+    assert planted.score_of(mutant).problems == ("it took 61 s of CPU, and the limit is 60 s",)
+    assert planted.score_of(mutant, seconds=70).killed
 
 
 def test_the_command_succeeds_if_every_bug_is_found_without_false_alarms(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
-    assert scores.main(["T1", "--traces", str(tmp_path / "runs")], {"T1": toy()}) == 0
+    assert planted.main(["T1", "--traces", str(tmp_path / "runs")], {"T1": toy()}) == 0
     out = capsys.readouterr().out
     assert "T1" in out
     assert "3 / 3" in out
@@ -184,7 +184,7 @@ def test_progress_names_the_class_and_the_state_count() -> None:
         return always_violated(node, progress)
 
     lines: list[str] = []
-    scores.score_of(toy(search=search), on_progress=lines.append)
+    planted.score_of(toy(search=search), on_progress=lines.append)
     assert lines == ["broken: 5 states, depth 3", "correct: 5 states, depth 3"]
 
 
@@ -193,7 +193,7 @@ def test_ctrl_c_prints_partial_results(capsys: pytest.CaptureFixture[str]) -> No
         raise KeyboardInterrupt
 
     both = {"T1": toy(), "T2": toy(name="T2", search=interrupted)}
-    assert scores.main([], both) == 130
+    assert planted.main([], both) == 130
     out = capsys.readouterr().out
     assert "1 of 2 mutants killed" in out
     assert "Interrupted: 1 mutants were not checked" in out
@@ -213,5 +213,5 @@ def test_invalid_arguments_get_a_clear_error(
     (tmp_path / "file").write_text("not a folder", encoding="utf-8")
     known = {name: toy(name=name) for name in ("R1", "R2", "R11")}
     words = [word.format(file=tmp_path / "file") for word in arguments]
-    assert scores.main(words, known) == 2
+    assert planted.main(words, known) == 2
     assert sentence in " ".join(capsys.readouterr().err.split())

@@ -22,7 +22,7 @@ from clusterlab.live.machine import is_alive, wait_for
 from clusterlab.live.ray_start import load_ray
 from clusterlab.live.session import session
 from clusterlab.notebook.questions import find_question
-from tests.course.ray_lab import define, solution
+from tools.recordings.ray_lab import define, solution
 
 NAMES, EXPERIMENTS = solution()
 QUESTIONS = {

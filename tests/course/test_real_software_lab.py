@@ -12,7 +12,7 @@ from clusterlab.classroom.grading.submissions.notebooks import attempts_in
 from clusterlab.core.errors import ScenarioError, UnsupportedProgram
 from clusterlab.course.lab_31_testing_real_software import library
 from clusterlab.course.lab_31_testing_real_software.library import PrivateCopy
-from tests.labs.notebooks import ROOT
+from tools.labs.notebooks import ROOT
 
 RULE = "31/commit-rule"
 OLD, NEW = "if leaderCommitIndex >", "if 'prevLogIdx' in message and leaderCommitIndex >"

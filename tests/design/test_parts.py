@@ -38,7 +38,7 @@ from clusterlab.protocols.services.app_server import AppServer
 from clusterlab.protocols.services.rate_limiting import ALGORITHMS, Quota
 from clusterlab.sim.endless import EndlessWorld
 from clusterlab.sim.simulation import simulation_around
-from tests.queueing_theory import shared_queue_response_time
+from tools.queueing_theory import shared_queue_response_time
 
 DB = Database()
 

@@ -11,7 +11,7 @@ import pytest
 from tests.effort import scaled
 from tests.engines.compare import Run, compare
 from tests.engines.programs import STEPS, source
-from tests.labs.client import client_of
+from tools.labs.client import client_of
 
 ROOT = Path(__file__).parents[2]
 

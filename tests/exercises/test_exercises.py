@@ -16,7 +16,7 @@ from clusterlab.protocols.paxos import Accept, Proposal
 from clusterlab.runner.timeouts import stop_watchdog
 from tests.effort import THOROUGH
 from tests.exercises.answers import acceptor
-from tests.labs.notebooks import ROOT
+from tools.labs.notebooks import ROOT
 
 CLASSES = [name for name, one in exercises().items() if isinstance(one, Exercise)]
 

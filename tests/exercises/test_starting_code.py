@@ -12,7 +12,7 @@ from clusterlab.exercises.catalog import exercises_in
 from clusterlab.exercises.courses import BUILT_IN
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.notebook.playing.attacks import find_attack
-from tests.labs.notebooks import NAMES, ROOT, path_of
+from tools.labs.notebooks import NAMES, ROOT, path_of
 
 EXERCISES = {name: one for name, one in exercises_in(BUILT_IN).items() if isinstance(one, Exercise)}
 BROKEN_IN_THE_LAB = ("04/timeout", "23/admission", "24/late-delete", "26/first-committer")

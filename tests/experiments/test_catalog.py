@@ -12,7 +12,7 @@ from clusterlab.experiments import known, run_experiment
 from clusterlab.experiments.base import Check, Comparison, Experiment, RunContext
 from clusterlab.experiments.cap.comparison import CapComparison
 from tests.effort import THOROUGH, sample
-from tests.labs.notebooks import experiments_of_labs
+from tools.labs.notebooks import experiments_of_labs
 
 SEED = 1
 """Notebooks run with seed 0, and `make release-check` with fifty."""

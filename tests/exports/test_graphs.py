@@ -11,7 +11,7 @@ from clusterlab.core.errors import TraceError
 from clusterlab.exports import happens_before, reachability
 from clusterlab.protocols.clocks import VectorStore
 from clusterlab.views.paths import hops_of
-from tests.labs.notebooks import critical_path_example
+from tools.labs.notebooks import critical_path_example
 
 NAMES = ("n1", "n2", "n3")
 

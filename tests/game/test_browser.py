@@ -8,10 +8,10 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.course.game_levels import GAME
-from tests.browser import browser
 from tests.effort import sample
-from tests.game.player import LAPTOP, PHONE, Player, correct_fix, local_game, new_player
 from tests.views.test_accessibility import serious_violations
+from tools.browser import browser
+from tools.game.player import LAPTOP, PHONE, Player, correct_fix, local_game, new_player
 
 pytestmark = pytest.mark.browser
 

@@ -7,7 +7,7 @@ from clusterlab.course.game_levels import GAME
 from clusterlab.game.explainer_run import ExplainerRun
 from clusterlab.views.claims import check_claims
 from clusterlab.views.damage import damage_in
-from tests.game.screenshots import STILLS, wanted_stills
+from tools.screenshots.game import STILLS, wanted_stills
 
 DAMAGE = {
     "how-split-brain-happens": ["oversold"],

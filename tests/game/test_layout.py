@@ -8,9 +8,9 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.course.game_levels import GAME
-from tests.browser import browser
-from tests.game.player import Player, local_game, new_player
 from tests.game.sandbox_attacks import LINKS
+from tools.browser import browser
+from tools.game.player import Player, local_game, new_player
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 

@@ -19,7 +19,7 @@ from clusterlab.protocols.client import Client
 from clusterlab.sim import Simulation
 from clusterlab.sim.simulation import world_of
 from clusterlab.workspace.lab_list import listed_labs
-from tests.game.solver import solve
+from tools.game.solver import solve
 
 SYSTEMS = [
     (level.id, fix) for level in GAME.levels.values() for fix in ("", *(f.id for f in level.fixes))

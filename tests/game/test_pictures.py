@@ -9,10 +9,10 @@ import pytest
 from clusterlab.course.game_levels import GAME
 from clusterlab.views.damage import damage_in
 from clusterlab.views.tags import tag_of
-from tests.browser import browser
-from tests.game.player import local_game, new_player
 from tests.game.sandbox_attacks import LINKS
 from tests.game.test_explainers import run_of
+from tools.browser import browser
+from tools.game.player import local_game, new_player
 from website.paths import HERE
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]

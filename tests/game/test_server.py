@@ -15,7 +15,7 @@ from clusterlab.course.game_levels import GAME
 from clusterlab.game import server
 from clusterlab.game.page import game_page
 from clusterlab.workspace import progress
-from tests.game.player import local_game
+from tools.game.player import local_game
 
 FIRST, SECOND = list(GAME.levels)[:2]
 JSON = {"Content-Type": "application/json"}

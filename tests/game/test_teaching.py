@@ -4,7 +4,7 @@ import pytest
 
 from clusterlab.course.game_levels import GAME
 from clusterlab.workspace.lab_list import lab_groups
-from tests.game.diffs import diff_of
+from tools.game.diffs import diff_of
 
 
 def test_the_two_jobs_of_the_cap_level_have_opposite_answers():

@@ -13,7 +13,7 @@ from clusterlab.hunts.catalog import BUGS_FILE, PROTOCOLS, bugs, server_source, 
 from clusterlab.hunts.hunt import Hunt, practice_file, practice_hunt
 from clusterlab.hunts.protocol import HuntProtocol, search
 from tests.effort import THOROUGH
-from tests.hunts.hunt_bugs import as_toml, check, edit_between
+from tools.bugs.hunts import as_toml, check, edit_between
 
 
 def first_hunt(protocol, seed="1"):

@@ -8,7 +8,7 @@ import pytest
 from clusterlab import interview
 from clusterlab.core.errors import ScenarioError, UnknownName
 from clusterlab.interviews.questions import STANDARD_TOPICS, in_topic, questions
-from tests.labs.jupyter import browser_page
+from tools.labs.jupyter import browser_page
 
 
 def test_a_sheet_has_a_diagram_and_the_follow_ups_of_its_topic(tmp_path, typed, monkeypatch):

@@ -1,7 +1,7 @@
 """Run only some cells of a lab, and measure an animation that they start."""
 
 from clusterlab.views.traffic.samples import Sample
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 def run_cells(number, *codes, edit=("", ""), **names):

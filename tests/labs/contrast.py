@@ -9,7 +9,7 @@ from io import BytesIO
 from PIL import Image, ImageStat
 from playwright.sync_api import Page
 
-from tests.browser import wait_for_frames
+from tools.browser import wait_for_frames
 
 MINIMUM = 4.5
 """The ratio that WCAG's level AA requires."""

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from unittest import mock
 
 from clusterlab.views.cluster_view import ClusterView
-from tests.labs.notebooks import NAMES, path_of, settings
+from tools.labs.notebooks import NAMES, path_of, settings
 
 
 class Replay(NamedTuple):

@@ -18,7 +18,7 @@ from clusterlab.protocols.primary_backup import PrimaryBackup, Witnessed
 from clusterlab.sim import Simulation
 from clusterlab.views.damage import damage_in
 from clusterlab.workspace import progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 
 def helpers_of(lab, seed):

@@ -16,7 +16,7 @@ from clusterlab.course.lab_34_autoscaling.shop import CrashTask, ecs_nodes, watc
 from clusterlab.protocols.systems import UpdateService
 from clusterlab.protocols.systems.autoscaler import Autoscaler, Metrics
 from clusterlab.workspace import progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 
 @pytest.fixture(scope="module")

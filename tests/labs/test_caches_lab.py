@@ -12,7 +12,7 @@ from clusterlab.protocols.caching import LeasingCache, cache_cluster
 from clusterlab.protocols.services.users import cumulative_popularity
 from clusterlab.views.traffic.samples import Sample
 from tests.labs.test_traffic import SEEDS, animations, own_progress  # noqa: F401 - a fixture
-from tests.labs.traffic_steps import play
+from tools.labs.traffic_steps import play
 
 
 @pytest.mark.parametrize(("faults", "is_safe"), [({"duplicates": 1}, True), ({"losses": 1}, False)])

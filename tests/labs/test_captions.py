@@ -9,9 +9,9 @@ from clusterlab.notebook.captions import _replays
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.claims import Frame, NodeFrame, check_claims, explain_false_claim, frame_at
 from tests.effort import sample
-from tests.labs.notebooks import NAMES, path_of
 from tests.labs.replays import replays
 from tests.views.conftest import chromium, show_page  # noqa: F401 - fixtures
+from tools.labs.notebooks import NAMES, path_of
 
 REPLAYS = {replay.name: replay for replay in replays()}
 QUICK = ("15-1", "16-1")

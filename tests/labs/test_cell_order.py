@@ -3,8 +3,8 @@
 import nbformat
 import pytest
 
-from tests.labs.cell_order import Learner, execute, kernel
-from tests.labs.client import client_of
+from tools.labs.cell_order import Learner, execute, kernel
+from tools.labs.client import client_of
 
 
 def test_after_a_restart_a_cell_says_which_cells_to_run_first(tmp_path):

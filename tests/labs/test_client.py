@@ -1,6 +1,6 @@
 from pathlib import Path
 
-from tests.labs.client import client_of
+from tools.labs.client import client_of
 
 
 def test_a_kernel_needs_no_reserved_port_and_removes_its_sockets():

@@ -11,7 +11,7 @@ from clusterlab.course.lab_13_convergence.offices import Sell, Sync, VersionedOf
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.crdt import Counter
 from tests.labs.controls.lab_runs import run_cells
-from tests.labs.solution_steps import solution_of
+from tools.labs.solution_steps import solution_of
 
 WEST, EAST = Sell("west", 1), Sell("east", 1)
 TO_EAST, TO_WEST = Sync("west"), Sync("east")

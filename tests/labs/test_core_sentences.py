@@ -22,8 +22,8 @@ from clusterlab.sim import Simulation
 from clusterlab.views import charts
 from clusterlab.views.damage import damage_in
 from clusterlab.views.moments import KINDS, Moments
-from tests.labs.reader import Reader
 from tests.labs.test_core_story import leaders, orders_in
+from tools.labs.reader import Reader
 
 
 @pytest.fixture(autouse=True)

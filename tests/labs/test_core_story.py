@@ -16,8 +16,8 @@ from clusterlab.protocols.raft import AppendEntries, AppendReply, VoteReply
 from clusterlab.protocols.replication import SemiSynchronous
 from clusterlab.views.damage import damage_in
 from clusterlab.workspace import progress
-from tests.labs.reader import Reader
-from tests.labs.timed_attacks import SimulatedControls
+from tools.labs.reader import Reader
+from tools.labs.timed_attacks import SimulatedControls
 
 
 def leaders(cluster):

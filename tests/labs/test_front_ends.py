@@ -13,13 +13,13 @@ import nbformat
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.browser import LIMIT_MS, browser, wait_until
 from tests.effort import THOROUGH
 from tests.labs import contrast, gallery
-from tests.labs.jupyter import run_all, started
-from tests.labs.notebooks import NAMES, ROOT, path_of, settings
-from tests.labs.view_controls import choose_theme
-from tests.labs.walkthrough import FEW_FRAMES
+from tools.browser import LIMIT_MS, browser, wait_until
+from tools.labs.jupyter import run_all, started
+from tools.labs.notebooks import NAMES, ROOT, path_of, settings
+from tools.labs.view_controls import choose_theme
+from tools.labs.walkthrough import FEW_FRAMES
 
 VS_CODE = Path(__file__).with_name("vs_code.js").read_text(encoding="utf-8").strip("\n;")
 LAB = path_of("labs", "00")

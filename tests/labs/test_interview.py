@@ -7,9 +7,9 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab import interview
-from tests.labs.jupyter import browser_page, lab_server
-from tests.labs.view_controls import open_notebook, write_lab
 from tests.views.test_accessibility import serious_violations
+from tools.labs.jupyter import browser_page, lab_server
+from tools.labs.view_controls import open_notebook, write_lab
 
 pytestmark = pytest.mark.browser
 

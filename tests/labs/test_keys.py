@@ -6,7 +6,7 @@ import nbformat.v4 as notebooks
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.labs.jupyter import browser_page, lab_server
+from tools.labs.jupyter import browser_page, lab_server
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 

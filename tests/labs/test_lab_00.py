@@ -15,9 +15,10 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from clusterlab.live.machine import is_alive, wait_for
-from tests.browser import wait_until
 from tests.effort import THOROUGH
-from tests.labs.jupyter import (
+from tests.labs.view_walkthrough import walk_through_view
+from tools.browser import wait_until
+from tools.labs.jupyter import (
     browser_page,
     choose,
     lab_server,
@@ -27,10 +28,9 @@ from tests.labs.jupyter import (
     take_copy,
     wait_until_idle,
 )
-from tests.labs.notebooks import settings
-from tests.labs.view_controls import LARGE, ViewControls, large_view_control
-from tests.labs.view_walkthrough import walk_through_view
-from tests.processes import MARK, command, describe, marked_processes
+from tools.labs.notebooks import settings
+from tools.labs.view_controls import LARGE, ViewControls, large_view_control
+from tools.processes import MARK, command, describe, marked_processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.browser]
 

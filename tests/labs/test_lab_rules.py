@@ -12,7 +12,7 @@ from clusterlab._authoring import glossary, interview_answers
 from clusterlab.experiments.catalog import known
 from clusterlab.notebook.questions import find_question
 from clusterlab.views.feeds.subject import names_used
-from tests.labs.notebooks import NAMES, ROOT, path_of
+from tools.labs.notebooks import NAMES, ROOT, path_of
 
 BOOKKEEPING = re.compile(r"pairwise|\.is_running|in case you did")
 BUTTON = re.compile(

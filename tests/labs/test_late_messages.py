@@ -12,8 +12,8 @@ from clusterlab.protocols.sharding import Install, Installed, Moved, Outdated
 from clusterlab.protocols.systems import DeletePod
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.damage import damage_in
-from tests.labs.reader import Reader
 from tests.labs.test_core_story import messages
+from tools.labs.reader import Reader
 
 
 @pytest.fixture(autouse=True)

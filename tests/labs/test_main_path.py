@@ -6,7 +6,7 @@ import symtable
 
 import pytest
 
-from tests.labs.notebooks import NAMES, path_of
+from tools.labs.notebooks import NAMES, path_of
 
 
 def cells_of(name):

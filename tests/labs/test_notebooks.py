@@ -19,12 +19,12 @@ from nbclient import NotebookClient
 
 from clusterlab.classroom.sharing.lecture_file import built_in
 from clusterlab.workspace.lab_list import lab_groups
-from tests.browser import browser
 from tests.effort import THOROUGH
 from tests.labs.captioned_steps import in_lab, in_lecture
-from tests.labs.client import client_of
-from tests.labs.notebooks import NAMES, ROOT, path_of, settings
 from tests.views.overlaps import SceneChecker
+from tools.browser import browser
+from tools.labs.client import client_of
+from tools.labs.notebooks import NAMES, ROOT, path_of, settings
 
 CELL_LIMIT_S = 600
 CORE = [lab.number for lab in lab_groups()[0].labs]

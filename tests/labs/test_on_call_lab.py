@@ -20,7 +20,7 @@ from clusterlab.protocols.monitoring.alerts import Alarm, HighCpu
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.workspace import progress
 from clusterlab.workspace.lab_tasks import asked_in
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 FIRST, SECOND = "19/on-call", "19/second-page"
 ONE_OF_EACH_KIND = [(FIRST, 0), (FIRST, 1), (FIRST, 10), (SECOND, 0), (SECOND, 1)]

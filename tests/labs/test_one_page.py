@@ -11,8 +11,8 @@ from functools import partial
 import pytest
 
 from clusterlab import Cluster, explore, fuzz_model
-from tests.labs.notebooks import NAMES, path_of
 from tests.labs.one_page import page09, page13, page14, page15, page16
+from tools.labs.notebooks import NAMES, path_of
 
 PAGES = {"09": page09, "13": page13, "14": page14, "15": page15, "16": page16}
 

@@ -15,11 +15,11 @@ from clusterlab.protocols import paxos, raft
 from clusterlab.views.feeds.lab_game_feed import position_message
 from clusterlab.views.hiding import Hidden
 from tests.labs.lab_views import WIDE_CELL
-from tests.labs.notebooks import NAMES, path_of
-from tests.labs.reader import imports_in
-from tests.labs.solution_steps import IS_PUZZLE, clicks_of, is_winnable, solution_of
 from tests.views.conftest import chromium  # noqa: F401 - a fixture
 from tests.views.overlaps import SceneChecker
+from tools.labs.notebooks import NAMES, path_of
+from tools.labs.reader import imports_in
+from tools.labs.solution_steps import IS_PUZZLE, clicks_of, is_winnable, solution_of
 
 MOVES_MAX = 12
 

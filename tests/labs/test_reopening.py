@@ -14,11 +14,11 @@ import psutil
 import pytest
 from playwright.sync_api import Locator, expect
 
-from tests.browser import wait_for_frames, wait_until
-from tests.labs.game_controls import GameControls
-from tests.labs.jupyter import browser_page, lab_server, run_all
-from tests.labs.jupyter import choose as choose_in_menu
-from tests.labs.walkthrough import FEW_FRAMES
+from tools.browser import wait_for_frames, wait_until
+from tools.labs.game_controls import GameControls
+from tools.labs.jupyter import browser_page, lab_server, run_all
+from tools.labs.jupyter import choose as choose_in_menu
+from tools.labs.walkthrough import FEW_FRAMES
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 

@@ -15,9 +15,9 @@ from clusterlab.protocols.replication import ReadReplicas, WithToken
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.workspace import progress
-from tests.labs.reader import Reader
-from tests.labs.solution_steps import clicks_of, solution_of
 from tests.labs.test_core_story import damage_of
+from tools.labs.reader import Reader
+from tools.labs.solution_steps import clicks_of, solution_of
 
 
 def reads(run):

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.labs.notebooks import NAMES, ROOT, path_of
+from tools.labs.notebooks import NAMES, ROOT, path_of
 
 CORE = ["00", "01", "05", "09", "12", "14", "15", "16", "33"]
 WITH_VIEW = [
@@ -26,7 +26,7 @@ ELECTIVES = [lab for lab in WITH_VIEW if lab not in CORE]
     ],
 )
 def test_a_learner_who_presses_extra_buttons_is_told_nothing_false(labs, runs):
-    command = [sys.executable, "-m", "tests.labs.cell_order", *labs, "--stray", str(runs)]
+    command = [sys.executable, "-m", "tools.labs.cell_order", *labs, "--stray", str(runs)]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.findall(r"(?m)^(\d\d): .*\b[1-9]\d* runs", done.stdout) == labs

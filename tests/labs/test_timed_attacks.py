@@ -5,7 +5,7 @@ import pytest
 from clusterlab.notebook.questions import examine, find_question
 from tests.effort import THOROUGH
 from tests.labs.controls.cells import Cells
-from tests.labs.timed_attacks import ATTACKS, SimulatedControls
+from tools.labs.timed_attacks import ATTACKS, SimulatedControls
 
 SEEDS = range(100 if THOROUGH else 3)
 SETUPS = {

@@ -13,9 +13,9 @@ from clusterlab.views.traffic.samples import Sample
 from clusterlab.workspace import progress as records
 from clusterlab.workspace.lab_tasks import asked_in
 from tests.effort import THOROUGH
-from tests.labs.notebooks import path_of
-from tests.labs.reader import imports_in
-from tests.labs.traffic_steps import play, steps_of
+from tools.labs.notebooks import path_of
+from tools.labs.reader import imports_in
+from tools.labs.traffic_steps import play, steps_of
 
 SEEDS = range(10 if THOROUGH else 1)
 WITHOUT_ANIMATION = {"06/nearly-full", "29/race", "29/lost-delete", "29/hit-rate"}

@@ -10,7 +10,7 @@ from clusterlab.exercises.catalog import questions
 from clusterlab.experiments.question import OtherRun
 from clusterlab.protocols.client import RoundRobinClient
 from clusterlab.protocols.ticket_shop import TicketServer
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 @pytest.fixture(autouse=True)

@@ -10,10 +10,10 @@ import psutil
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from tests.browser import LIMIT_MS
-from tests.labs.jupyter import add_cell, run_cell
-from tests.labs.view_controls import ViewControls, choose_theme
 from tests.views.test_accessibility import serious_violations
+from tools.browser import LIMIT_MS
+from tools.labs.jupyter import add_cell, run_cell
+from tools.labs.view_controls import ViewControls, choose_theme
 
 START = """
 from clusterlab import Client, Cluster, Network, Raft, counting_writes, watch

@@ -38,7 +38,7 @@ from clusterlab.replay.replay import replay
 from clusterlab.sim.lookahead import look_ahead
 from tests.insides import engine_of
 from tests.live.nodes import Add, Counter, Explode, counters
-from tests.processes import MARK, command, marked_processes
+from tools.processes import MARK, command, marked_processes
 
 pytestmark = pytest.mark.ray
 

@@ -14,10 +14,10 @@ from clusterlab._runtime.starting import drawing
 from clusterlab.live.machine import wait_for
 from clusterlab.notebook.guide import _code_cells
 from clusterlab.notebook.head_start import CELLS_AHEAD, needs_ray
-from tests.labs.client import unix_sockets
-from tests.labs.notebooks import path_of
 from tests.live.notebook_state import probe
-from tests.processes import MARK, command, describe, kill_all, leaked_processes, marked_processes
+from tools.labs.client import unix_sockets
+from tools.labs.notebooks import path_of
+from tools.processes import MARK, command, describe, kill_all, leaked_processes, marked_processes
 
 IMPORTS = "import clusterlab\nfrom clusterlab import Cluster, run_answer"
 LIVE = "cluster = Cluster(Raft.group(5))"

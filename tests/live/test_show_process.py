@@ -9,7 +9,7 @@ from clusterlab import Buy, Cluster, show_process
 from clusterlab.course.lab_33_your_own_raft import assembly
 from clusterlab.course.shop import count_tickets
 from clusterlab.exercises.feedback import Feedback
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 pytestmark = [pytest.mark.ray, pytest.mark.long]
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.processes import MARK, describe, kill_all, leaked_processes, marked_processes
+from tools.processes import MARK, describe, kill_all, leaked_processes, marked_processes
 
 pytestmark = pytest.mark.ray
 

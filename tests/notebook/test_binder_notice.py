@@ -11,7 +11,7 @@ import pytest
 from clusterlab.course.lab_33_your_own_raft import assembly
 from clusterlab.notebook import binder, guide
 from clusterlab.workspace import my_labs, progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 RAFT_LAB = path_of("labs", "15")
 

@@ -21,7 +21,7 @@ from clusterlab.notebook import run_answer as module
 from clusterlab.protocols.client import Client
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.workspace import progress
-from tests.labs.notebooks import ROOT
+from tools.labs.notebooks import ROOT
 
 NAME = "15/step-down"
 

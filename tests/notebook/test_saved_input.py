@@ -21,7 +21,7 @@ from clusterlab.notebook.labeling_card import LabelingCard
 from clusterlab.notebook.prediction import PredictionWidget
 from clusterlab.views import saved_input
 from clusterlab.workspace import progress
-from tests.labs.notebooks import path_of
+from tools.labs.notebooks import path_of
 
 EXERCISE = "12/histories"
 ANSWERS = {name: histories.strongest(one.history) for name, one in histories.HISTORIES.items()}

@@ -12,8 +12,8 @@ import pytest
 from jupyter_client.manager import KernelManager
 
 from clusterlab.notebook import guide
-from tests.labs.client import unix_sockets
-from tests.labs.notebooks import path_of
+from tools.labs.client import unix_sockets
+from tools.labs.notebooks import path_of
 
 STARTUP = Path(guide.__file__).parent / "ipython" / "startup.py"
 OURS, OTHER = "x = 1\nfrom clusterlab import Cluster", "# unlike clusterlab's\nCluster([1, 2])"

@@ -13,8 +13,8 @@ from clusterlab.problems.exams.markdown import markdown_html
 from clusterlab.problems.exams.pages import ROOM_MM, exam_page, key_page
 from clusterlab.problems.exams.plan import fill
 from clusterlab.problems.kinds import CORE_LABS, EDITIONS
-from tests.browser import browser
 from tests.problems.exam_from_topics import make_exam
+from tools.browser import browser
 
 QUICK = ("clocks", "quorums", "sharding", "availability")
 

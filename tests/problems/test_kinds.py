@@ -10,8 +10,8 @@ import pytest
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.kinds import EDITION, KINDS, edition_for, select_kinds
-from tests.labs.notebooks import ROOT, path_of
 from tests.problems.solvers import solve
+from tools.labs.notebooks import ROOT, path_of
 
 GUESS_MARGIN = 0.12
 """How much better than chance the best fixed guess may do, in a sample of 200."""

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.macos.interpreter import LIKE_MACOS, Interpreter
-from tests.processes import marked_processes, survivors
+from tools.processes import marked_processes, survivors
 
 pytestmark = pytest.mark.long
 

@@ -10,7 +10,7 @@ from clusterlab.project.runner import seeds_of
 from clusterlab.project.seeds import run_seed
 from clusterlab.project.stages import STAGES, find_tests
 from tests.effort import sample
-from tests.project.planted_bugs import BUGS, copy_solution, plant
+from tools.bugs.project import BUGS, copy_solution, plant
 
 NOT_MISTAKES = {
     "I repeat the same check of the term in every handler.",  # only a matter of style

@@ -11,7 +11,7 @@ from clusterlab.project.stages import find_tests
 from clusterlab.replay.diagnosing.log_clues import log_clues
 from clusterlab.replay.steps import recorded_steps
 from clusterlab.views.diagnosis_page import _finding, save_diagnosis
-from tests.project.planted_bugs import (
+from tools.bugs.project import (
     BUGS,
     copy_solution,
     faulty_lines,

@@ -9,7 +9,7 @@ from clusterlab.project.runner import seeds_of
 from clusterlab.project.seeds import run_seed
 from clusterlab.project.stages import STAGES, find_tests
 from tests.effort import THOROUGH
-from tests.project.planted_bugs import BUGS, REFERENCE, copy_solution, edited_source
+from tools.bugs.project import BUGS, REFERENCE, copy_solution, edited_source
 
 PROVIDED = "from clusterlab.project.provided import Replica"
 QUICK = [*(stage.tests[0].id for stage in STAGES), "1/model_check", "6/fuzz"]

@@ -10,7 +10,7 @@ from clusterlab.project.stages import find_tests
 from clusterlab.project.store_events import StoreHistory
 from clusterlab.replay.steps import recorded_steps
 from clusterlab.views.diagnosis_page import save_diagnosis
-from tests.project.planted_bugs import BUGS, VARIANTS, copy_solution, locate, plant
+from tools.bugs.project import BUGS, VARIANTS, copy_solution, locate, plant
 
 LOGS = ["paxos", "vr", "ticks", "clusterlab.project.provided"]
 

@@ -26,7 +26,7 @@ from clusterlab.protocols.load_balancing.sessions import StatelessServer
 from clusterlab.replay.replay import replay
 from clusterlab.sim import Simulation
 from tests.protocols.bench import Bench
-from tests.protocols.queueing import ERRORS_MAX, SYSTEMS, System, compare
+from tools.queueing import ERRORS_MAX, SYSTEMS, System, compare
 
 NO_DELAY = Network(delay_ms=(0.0, 0.0))
 

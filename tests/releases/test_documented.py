@@ -15,9 +15,9 @@ import pytest
 from clusterlab.classroom.sharing.lecture_file import load_slides
 from clusterlab.workspace import progress
 from tests import pages
-from tests.labs.client import client_of
-from tests.labs.notebooks import settings
 from tests.releases.archives import files_of
+from tools.labs.client import client_of
+from tools.labs.notebooks import settings
 
 MANUAL, LECTURES, LABS = (
     files_of("29aa5d82d", archive) for archive in ("manual", "lectures", "solutions")

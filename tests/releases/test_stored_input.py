@@ -6,9 +6,9 @@ import nbformat
 import pytest
 from playwright.sync_api import expect
 
-from tests.labs.jupyter import browser_page, lab_server, run_all
 from tests.labs.test_reopening import passes, shown, write_notebook
 from tests.releases.test_kept import kept
+from tools.labs.jupyter import browser_page, lab_server, run_all
 
 pytestmark = pytest.mark.long
 

@@ -15,14 +15,14 @@ from clusterlab.classroom.sharing.room import Room
 from clusterlab.notebook.overview import progress as course_map
 from clusterlab.notebook.questions import find_question
 from clusterlab.workspace import progress
-from tests.browser import browser
 from tests.classroom.pages import Tab
-from tests.game.player import local_game, new_player
 from tests.own_course import forgetting_courses
 from tests.releases import readings
 from tests.releases.archives import files_of
 from tests.releases.test_kept import kept
-from tests.website.backup_page import backup_page
+from tools.browser import browser
+from tools.game.player import local_game, new_player
+from tools.website.backup_page import backup_page
 from website.game import build_page
 from website.practice_worker import new_host
 

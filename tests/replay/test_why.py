@@ -48,8 +48,8 @@ from clusterlab.replay.explaining.probe import Probe
 from clusterlab.replay.explaining.step_history import StepHistory
 from clusterlab.views.chapters import automatic_chapters
 from clusterlab.views.damage import damage_in
-from tests.labs.generate import exercise_table
 from tests.views.scenes import returning_followers
+from tools.labs.generate import exercise_table
 
 EXERCISES = [row["name"] for row in json.loads(TABLE.read_text(encoding="utf-8"))]
 GRADUATE, BEGINNER = Disclosure(EXERCISES, True), Disclosure((), True)

@@ -3,7 +3,7 @@
 import nbformat.v4 as notebooks
 import pytest
 
-from tests.labs.client import client_of
+from tools.labs.client import client_of
 
 NODES = """
 from dataclasses import dataclass

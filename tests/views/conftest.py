@@ -18,7 +18,7 @@ from clusterlab.core.trace import Trace, TraceEvent
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.page import RECORDED_LIMIT, replay_message
 from clusterlab.views.page import page as page_of
-from tests.browser import browser
+from tools.browser import browser
 
 FIVE = ("n1", "n2", "n3", "n4", "n5")
 FRAMES_MS = 64

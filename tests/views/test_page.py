@@ -10,8 +10,8 @@ from clusterlab.core.trace import Trace
 from clusterlab.views import save_html
 from clusterlab.views.page import page, replay_message, script, style
 from clusterlab.views.state import State, describe_state
-from tests.views import bundle
 from tests.views.conftest import FIVE, Alarm, Hello, TraceBuilder
+from tools import bundle
 
 FOLDER = Path(clusterlab.views.__file__).parent
 

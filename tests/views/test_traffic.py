@@ -37,9 +37,9 @@ from clusterlab.sim import Simulation
 from clusterlab.views.page import script
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.views.traffic.widget import TrafficView
-from tests.browser import wait_for_frames
 from tests.labs.chosen_cells import run_cells
 from tests.views.test_accessibility import serious_violations
+from tools.browser import wait_for_frames
 
 
 def shop(requests_per_s=60, policy="round robin", servers=2):

@@ -6,8 +6,8 @@ import pytest
 
 from clusterlab.course.game_levels import GAME
 from clusterlab.interviews.questions import questions
-from tests.browser import browser
-from tests.website import old_links
+from tools.browser import browser
+from tools.website import old_links
 from website import manual, search, topics
 from website import questions as question_pages
 from website.links import for_browser

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from tests.browser import browser
-from tests.website.backup_page import STORED, backup_page, released_lab
+from tools.browser import browser
+from tools.website.backup_page import STORED, backup_page, released_lab
 
 pytestmark = [pytest.mark.browser, pytest.mark.long]
 

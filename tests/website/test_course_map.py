@@ -9,8 +9,8 @@ from clusterlab.notebook.course_map import map_html
 from clusterlab.workspace import progress
 from clusterlab.workspace.lab_list import lab_groups, listed_labs
 from clusterlab.workspace.lab_tasks import asked_in
-from tests.browser import browser
 from tests.learner import finish, work_on
+from tools.browser import browser
 from website.course_map import lab_steps
 from website.paths import HERE
 

@@ -10,7 +10,7 @@ import pytest
 
 from clusterlab._authoring.release import as_text, release
 from clusterlab._entrances import LEARN, TEACH
-from tests.website import old_links
+from tools.website import old_links
 from website import kernel, lab_pages, manual, redirects, reference, sidebar
 from website.docstrings import to_rst
 from website.links import relink

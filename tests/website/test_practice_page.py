@@ -4,9 +4,9 @@ import pytest
 from playwright.sync_api import expect
 
 from clusterlab.views.page import script
-from tests.browser import LIMIT_MS, browser, wait_until
-from tests.game.player import new_player
-from tests.website.practice import button, go_to_the_editor
+from tools.browser import LIMIT_MS, browser, wait_until
+from tools.game.player import new_player
+from tools.website.practice import button, go_to_the_editor
 from website import practice
 from website.paths import HERE, PLAY
 

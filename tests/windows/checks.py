@@ -24,8 +24,8 @@ import psutil
 import pytest
 
 from tests.ci.installed_wheel import ADDRESS, FILES, ROOT, SESSIONS, Command, fetch_page, run
-from tests.labs.client import client_of
 from tests.windows.console import OWN_CONSOLE, press_ctrl_c
+from tools.labs.client import client_of
 
 pytestmark = pytest.mark.filterwarnings("ignore:Proactor event loop")  # pyzmq works around it
 

@@ -25,8 +25,8 @@ from clusterlab.course.lab_31_testing_real_software.recordings import RECORDINGS
 from clusterlab.exercises.catalog import questions as questions_of
 from clusterlab.real import SYSTEMS
 from clusterlab.runner import timeouts
-from tests.course.programs_lab import code_cells
-from tests.labs.notebooks import ROOT
+from tools.labs.notebooks import ROOT
+from tools.recordings.programs_lab import code_cells
 
 # ---- the source code -----------------------------------------------------------------------------
 
@@ -131,7 +131,7 @@ def test_messages_do_not_tell_learners_to_run_make():
 
 def test_windows_can_check_out_every_file():
     invalid = re.compile(r"(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|[:*?\"<>|\\]|[. ]$")
-    folders = ("clusterlab", "docs", "labs", "solutions", "tests", "website")
+    folders = ("clusterlab", "docs", "labs", "solutions", "tests", "tools", "website")
     for folder, subfolders, files in (step for top in folders for step in os.walk(ROOT / top)):
         names = subfolders + files
         assert not list(filter(invalid.search, names)), folder

@@ -14,8 +14,8 @@ from clusterlab.classroom.grading.submissions import reading
 from clusterlab.cli import main
 from clusterlab.notebook import overview
 from clusterlab.workspace import lab_list, lab_tasks, my_labs, untouched
-from tests.labs import generate
-from tests.labs.notebooks import ROOT, path_of
+from tools.labs import generate
+from tools.labs.notebooks import ROOT, path_of
 
 LAB = Path("14_paxos/14_paxos.ipynb")
 FIGURE, GLOSSARY = Path("14_paxos/figures/a.svg"), Path("glossary.md")

@@ -11,8 +11,8 @@ from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.result import ok_or_unknown
 from clusterlab.histories import check_file, check_isolation
 from clusterlab.histories.recorded.edn import read_edn, read_line_maps
-from tests.bench.isolation import history
 from tests.histories.isolation.notation import WRITE_SKEW, concurrent
+from tools.bench.isolation import history
 
 EDN = """\
 {:type :invoke, :process 0, :f :txn, :value [[:r :x nil] [:append :y 1]]}

@@ -3,8 +3,8 @@
 from clusterlab import Cluster
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.notebook.run_answer import _add_load, demo_of
-from tests.labs.reader import Reader
-from tests.labs.solution_steps import solution_of
+from tools.labs.reader import Reader
+from tools.labs.solution_steps import solution_of
 
 
 class Cells(Reader):

@@ -4,7 +4,7 @@ import os
 from unittest import mock
 
 from clusterlab.cluster import ENGINE_VARIABLE
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 def run_cells(number, *cells, changes=None):

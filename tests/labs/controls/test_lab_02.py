@@ -12,7 +12,7 @@ from clusterlab.protocols.clocks import HybridStore, LamportStore, VectorStore, 
 from clusterlab.protocols.snapshot import Account
 from tests.labs.controls.cells import Cells, start_demo
 from tests.labs.one_page import page02
-from tests.labs.reader import Reader, imports_in
+from tools.labs.reader import Reader, imports_in
 
 IN_THE_SIMULATOR = {"speed=0.2": 'engine="sim"'}
 

@@ -12,7 +12,7 @@ from clusterlab.protocols.load_balancing.messages import Rejected
 from clusterlab.views.traffic.samples import Sample
 from tests.labs.chosen_cells import after, run_cells
 from tests.labs.one_page import page06
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 def animation(*codes, **options):

@@ -10,7 +10,7 @@ import pytest
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.histories.durability import lost_writes
 from clusterlab.protocols.replication import ReadReplicas, SemiSynchronous
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 @pytest.fixture

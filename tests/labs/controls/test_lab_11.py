@@ -12,8 +12,8 @@ from clusterlab import Client, Cluster, Get, KeyValue, Put, check_linearizabilit
 from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.protocols.dynamo import QuorumStore
 from tests.labs.one_page import page11
-from tests.labs.reader import Reader
 from tests.labs.test_lab_rules import text_of
+from tools.labs.reader import Reader
 
 
 @pytest.fixture

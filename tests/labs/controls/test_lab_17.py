@@ -11,8 +11,8 @@ from clusterlab.protocols.raft.transfer import LeadershipTransfer
 from clusterlab.sim import Simulation
 from tests.labs.controls.lab_runs import run_cells
 from tests.labs.one_page import page17
-from tests.labs.solution_steps import solution_of
 from tests.labs.test_one_page import markdown_of
+from tools.labs.solution_steps import solution_of
 
 
 @pytest.mark.extra

@@ -9,7 +9,7 @@ from clusterlab.course.puzzle_setup import deliver_within, links_in_use
 from clusterlab.protocols.sharding import Frozen, Installed, Mover, SlotServer
 from clusterlab.protocols.sharding.slots import Move
 from clusterlab.sim import Simulation
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 TABLE = """\
 | higher | new | stores the number, and obeys |

@@ -8,7 +8,7 @@ from clusterlab.protocols.load_balancing import Server
 from clusterlab.protocols.load_balancing.deployments import Versioned
 from tests.labs.chosen_cells import after, run_cells
 from tests.labs.one_page import page19
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 @pytest.fixture(autouse=True)

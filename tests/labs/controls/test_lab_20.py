@@ -5,8 +5,8 @@ import pytest
 from clusterlab.course.lab_20_real_systems import puzzles, stores
 from clusterlab.course.lab_20_real_systems.stores import STORES
 from clusterlab.protocols.raft import Raft
-from tests.labs.reader import Reader
-from tests.labs.solution_steps import solution_of
+from tools.labs.reader import Reader
+from tools.labs.solution_steps import solution_of
 
 
 def played(call):

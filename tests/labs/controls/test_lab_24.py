@@ -8,7 +8,7 @@ from clusterlab.experiments.systems.explorables import pod_recovery, rollout_err
 from clusterlab.protocols.systems import ControlPlane
 from tests.labs.chosen_cells import run_cells
 from tests.labs.one_page import page24
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 def solved(puzzle):

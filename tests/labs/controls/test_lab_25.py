@@ -15,7 +15,7 @@ from clusterlab.protocols.computing import (
 )
 from clusterlab.protocols.computing.all_reduce import Member
 from tests.labs.controls.cells import Cells, start_demo
-from tests.labs.reader import Reader
+from tools.labs.reader import Reader
 
 
 class SkipsTheSum(Ring):

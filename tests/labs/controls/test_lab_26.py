@@ -15,8 +15,8 @@ from clusterlab.real.postgres_server import PostgresServer
 from clusterlab.replay.explaining.explainer import Disclosure, Explainer, StepHistory
 from clusterlab.views.damage import damage_in
 from tests.labs.one_page import page26
-from tests.labs.reader import Reader
-from tests.labs.solution_steps import clicks_of, solution_of
+from tools.labs.reader import Reader
+from tools.labs.solution_steps import clicks_of, solution_of
 
 LEVELS = ("read committed", "repeatable read", "serializable")
 WINNABLE_AT = {"one_row": LEVELS[:1], "upgrade": LEVELS[:1], "two_rows": LEVELS[:2]}

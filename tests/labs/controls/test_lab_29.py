@@ -13,7 +13,7 @@ from tests.labs.one_page import page29
 from tests.labs.test_caches_lab import peak
 from tests.labs.test_one_page import markdown_of
 from tests.labs.test_traffic import animations, own_progress  # noqa: F401 - a fixture
-from tests.labs.traffic_steps import play
+from tools.labs.traffic_steps import play
 
 BUILT_IN = 'your_answer("29/coalescing", Coalescing)'
 

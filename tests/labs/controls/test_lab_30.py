@@ -17,7 +17,7 @@ from clusterlab.protocols.streams import (
     RecordApplied,
     Sink,
 )
-from tests.labs.reader import Reader, imports_in
+from tools.labs.reader import Reader, imports_in
 
 
 @pytest.fixture

@@ -11,9 +11,9 @@ from clusterlab.interviews.challenges.challenge import find_challenge
 from clusterlab.protocols.failover.manager import FailoverManager
 from clusterlab.protocols.services.archiver import Archiver
 from clusterlab.protocols.services.operations import Append
-from tests.labs.notebooks import path_of
 from tests.labs.one_page import page35
 from tests.labs.test_one_page import markdown_of
+from tools.labs.notebooks import path_of
 
 CHALLENGE = find_challenge("disasters")
 

@@ -1,0 +1,74 @@
+"""The CPU time to save a run, as a multiple of the CPU time to simulate it."""
+
+import tempfile
+from functools import partial
+from pathlib import Path
+
+from clusterlab import Client, Cluster, MultiPaxos, Raft, Trace, mixed_workload, save_html, show
+from tools.bench.machine import BenchPlan, timed
+from tools.bench.release import OURS, RELEASE, side_by_side, versions
+from tools.bench.results import Section
+
+LENGTHS = (1, 10)
+"""As multiples of a lab's run."""
+
+
+def measure(plan: BenchPlan) -> Section:
+    """Measure this checkout and the latest release side by side."""
+    section = Section("Saving a run")
+    with versions(section) as paths:
+        for name in RUNS:
+            for length in LENGTHS[: 1 if plan.quick else None]:
+                compare = partial(side_by_side, paths, costs_of_saving, name, length)
+                label = f"{name} x {length}"
+                count = 1 if plan.quick or length > 1 else 3
+                rounds = plan.interleave("saving", count, {label: compare})[label]
+                for way in rounds[0][OURS]:
+                    costs = {version: [one[version][way] for one in rounds] for version in paths}
+                    peer = costs.get(RELEASE, ())
+                    section.add(f"{label}: {way}", "runs", costs[OURS], RELEASE, peer, "≤ 2")
+    section.notes.append(
+        "The run's time includes building its trace's events. Raft: 100 writes to five servers. "
+        "Multi-Paxos: a client of three servers for 4 s, during which the leader crashes."
+    )
+    return section
+
+
+def costs_of_saving(name: str, length: int) -> dict[str, float]:
+    """For each way to save a run, its CPU time divided by the run's."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "run")
+        (short := RUNS[name](0.05)).save(path)  # loads the modules
+        show(short).save_html(path)
+        trace, run_s = timed(partial(RUNS[name], length))
+        # Each way gets a run of its own, because views remember what they know about a trace.
+        ways = {
+            "trace.save": trace.save,
+            "save_html": partial(save_html, RUNS[name](length)),
+            "a view's save_html": show(RUNS[name](length)).save_html,
+        }
+        return {way: timed(partial(save, path))[1] / run_s for way, save in ways.items()}
+
+
+def _raft(length: float) -> Trace:
+    with Cluster(Raft.group(5), engine="sim") as cluster:
+        for number in range(int(100 * length)):
+            cluster.put(f"key{number % 10}", number)
+        return _with_events(cluster.trace)
+
+
+def _multi_paxos(length: float) -> Trace:
+    with Cluster(MultiPaxos.group(3), engine="sim") as cluster:
+        cluster.add_client(Client("c1", servers=cluster.servers, workload=mixed_workload()))
+        cluster.run(2000 * length)
+        cluster.kill(cluster.leader() or "n1")
+        cluster.run(2000 * length)
+        return _with_events(cluster.trace)
+
+
+def _with_events(trace: Trace) -> Trace:
+    assert trace.events  # the simulator builds them on first use
+    return trace
+
+
+RUNS = {"Raft": _raft, "Multi-Paxos": _multi_paxos}

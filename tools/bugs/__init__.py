@@ -1,0 +1,1 @@
+"""Measure whether the checks find the bugs that we plant."""

@@ -1,0 +1,1 @@
+"""The suites of automatic checks, and the program that runs their steps."""

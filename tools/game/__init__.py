@@ -1,0 +1,1 @@
+"""Solve the game's levels, and play them in a browser."""

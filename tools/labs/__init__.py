@@ -1,0 +1,1 @@
+"""Generate the labs, and work through them as a learner would."""

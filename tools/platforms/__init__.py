@@ -1,0 +1,1 @@
+"""Try clusterlab on other systems, on several machines and with other versions of its libraries."""

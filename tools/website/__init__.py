@@ -1,0 +1,1 @@
+"""Try the built site in browsers. The top-level package `website` builds it."""
