@@ -28,14 +28,13 @@ and its `__cause__`.
 
 # ruff: noqa: N818 - names such as LimitReached are clear without an "Error" suffix
 
-import os
 import re
 import traceback
 from collections.abc import Iterable
 from pathlib import Path
 
 PACKAGE_DIR, STDLIB_DIR = str(Path(__file__).parents[1]), str(Path(traceback.__file__).parent)
-PACKAGE_FILES = (PACKAGE_DIR + os.sep,)
+PACKAGE_FILES = (str(Path(PACKAGE_DIR, "_")).removesuffix("_"),)  # with a separator at the end
 """As `skip_file_prefixes`, this makes a warning point at the user's line."""
 PROTOCOLS_DIR = str(Path(PACKAGE_DIR, "protocols"))
 SET_ORDER_HINT = (

@@ -49,7 +49,7 @@ class SelfTest(Session):
         self._earlier = progress.latest_value("self-test", NAME)
         for _, name, saved in progress.records_of("self-test")[-1:]:
             if name == UNFINISHED and isinstance(saved, dict):
-                answered = takewhile(saved.__contains__, [*entries()][:-1])
+                answered = takewhile(lambda question: question in saved, [*entries()][:-1])
                 self.results = [saved[question] is True for question in answered]
 
     def next_turn(self) -> Turn | None:

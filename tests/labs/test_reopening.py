@@ -237,7 +237,8 @@ def test_widgets_work_after_a_reload_while_the_kernel_and_the_page_are_slow(tmp_
         try:
             page.reload()
             page.wait_for_function("window.heldLookups.length >= 2")
-            page.wait_for_timeout(5000)  # longer than the limits in ipywidgets
+            expiry_ms = page.evaluate("performance.now()") + 5000  # of the limits in ipywidgets
+            page.wait_for_function(f"performance.now() > {expiry_ms}")
         finally:
             kernel.resume()
         wait_until(page, lambda: any("update_states" in str(f) for f in frames), "the widgets")
