@@ -213,8 +213,8 @@ def test_clever_expressions_are_told_from_plain_ones(clever: str, plain: str) ->
 # Users subclass these classes, so their members have underscores to stay clear of users' names.
 SHARED_MEMBERS = {
     "Node": {
-        "_assignable", "_components", "_config", "_copy_with", "_durable", "_handlers",
-        "_held_timers", "_outbox", "_reject_return_value", "_volatile",
+        "_assignable", "_components", "_config", "_copy_with", "_durable", "_engine_attributes",
+        "_handlers", "_held_timers", "_outbox", "_reject_return_value", "_volatile",
     },
     "some subclasses of Node": {"_class_name", "_lease_round", "_rounds"},
     "the proxies that a node's methods get as `self`": {

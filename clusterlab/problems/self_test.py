@@ -47,10 +47,11 @@ class SelfTest(Session):
     def __init__(self) -> None:
         super().__init__(count=len(entries()))
         self._earlier = progress.latest_value("self-test", NAME)
-        for _, name, saved in progress.records_of("self-test")[-1:]:
-            if name == UNFINISHED and isinstance(saved, dict):
-                answered = takewhile(lambda question: question in saved, [*entries()][:-1])
-                self.results = [saved[question] is True for question in answered]
+        records = progress.records_of("self-test")
+        _, name, saved = records[-1] if records else (None, None, None)
+        if name == UNFINISHED and isinstance(saved, dict):
+            answered = takewhile(lambda question: question in saved, [*entries()][:-1])
+            self.results = [saved[question] is True for question in answered]
 
     def next_turn(self) -> Turn | None:
         """Return the next question, or None at the end."""
