@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
-from weakref import WeakValueDictionary
+from weakref import WeakSet, WeakValueDictionary
 
 import anywidget
 import traitlets
@@ -41,7 +41,7 @@ from clusterlab.views.page import (
     script,
     style,
 )
-from clusterlab.views.replaced import collect_if_replaced
+from clusterlab.views.replaced import stop_if_replaced
 from clusterlab.views.source import Source
 from clusterlab.views.state import State, describe_state
 from clusterlab.views.static.cluster_svg import cluster_svg
@@ -56,6 +56,8 @@ before_display: list[Callable[[Trace], None]] = []
 """Functions to call with a view's trace, just before a notebook displays the view."""
 newest_views: WeakValueDictionary[int, ClusterView] = WeakValueDictionary()
 """The newest open view of each running cluster, by the cluster's `id`."""
+_open_views: WeakSet[ClusterView] = WeakSet()
+"""Every open view of a cluster."""
 
 
 class ResponsiveWidget(anywidget.AnyWidget):
@@ -163,6 +165,7 @@ class ClusterView(ResponsiveWidget):
             self._cleanups.append(watcher.stop)
             control_of(cluster).at_stop(watcher.stop)
             newest_views[id(cluster)] = self
+            _open_views.add(self)
         self.on_msg(self._receive)
 
     def _set_trace(self, trace: Trace) -> None:
@@ -268,15 +271,16 @@ class ClusterView(ResponsiveWidget):
             self._cleanups.pop()()
         if self.feed is not None:
             self.feed.stop()
+            _open_views.discard(self)
             if newest_views.get(id(self.feed.cluster)) is self:
                 del newest_views[id(self.feed.cluster)]
             self._given, self.feed = self.shown_trace, None
         super().close()
 
     def _end(self) -> None:
-        """Close the view of a cell that runs again. Its processes end if nothing uses them then."""
+        """Close the view of a cell that runs again, and stop its cluster if that is replaced."""
         if self.feed is not None and control_of(self.feed.cluster).has_processes:
-            collect_if_replaced(self.feed.cluster)
+            stop_if_replaced(self.feed.cluster, _open_views)
         self.close()
 
     @property
