@@ -9,9 +9,7 @@ implementation and the checker in sync.
 exception for an operation that is invalid in the given state. The client's operation then fails.
 """
 
-import sys
 from collections.abc import Hashable
-from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from clusterlab.core.errors import NodeError
@@ -304,37 +302,23 @@ def try_apply(spec: Spec, state: Any, operation: Message) -> tuple[Any, Any]:
     return after, result
 
 
-def apply_to_machine(replica: Any, operation: Message) -> tuple[Any, Any]:
-    """Return `try_apply(replica.spec, replica.machine, operation)`, to be assigned to `machine`.
+def apply_in_place(spec: Spec, state: Any, operation: Message) -> tuple[Any, Any]:
+    """Like `try_apply`, for the owner of a state, which has no use for the old one.
 
-    `KeyValue.apply` copies every key for each write. So a large store is updated in place instead,
-    provided that nothing else refers to it and could notice. Python extends strings this way too.
+    `KeyValue.apply` copies every key for each write. Here it gets only the operation's key, and
+    the store is updated in place.
+
+    >>> store = {"x": 1}
+    >>> apply_in_place(KeyValue(), store, Put("y", 2)), store
+    (({'x': 1, 'y': 2}, None), {'x': 1, 'y': 2})
     """
-    if not _owns_large_store(replica) or type(key := replica.spec.part(operation)) not in SCALARS:
-        return try_apply(replica.spec, replica.machine, operation)
-    store = replica.machine
-    affected = {key: store[key]} if key in store else {}
-    affected, result = try_apply(replica.spec, affected, operation)
-    store.update(affected)
-    return store, result
-
-
-def _owns_large_store(replica: Any) -> bool:
-    return (
-        type(replica.spec) is KeyValue
-        and type(replica.machine) is dict
-        and len(replica.machine) > COPIED_KEYS_MAX
-        and _references_to_machine(replica) == _ONE_OWNER
-    )
-
-
-def _references_to_machine(replica: Any) -> int:
-    return sys.getrefcount(replica.machine)
-
-
-COPIED_KEYS_MAX = 128
-"""A store with at most this many keys is cheap enough to copy."""
-_ONE_OWNER = _references_to_machine(SimpleNamespace(machine={}))  # depends on Python's version
+    is_store = type(spec) is KeyValue and type(state) is dict  # a subclass may read other keys
+    if not is_store or type(key := spec.part(operation)) not in SCALARS:
+        return try_apply(spec, state, operation)
+    affected = {key: state[key]} if key in state else {}
+    affected, result = try_apply(spec, affected, operation)
+    state.update(affected)
+    return state, result
 
 
 def invalid_in_every_state(spec: Spec, operation: Message) -> str | None:

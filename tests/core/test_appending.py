@@ -3,7 +3,6 @@
 import tracemalloc
 from operator import is_
 from random import Random
-from types import SimpleNamespace
 
 import pytest
 
@@ -21,8 +20,7 @@ from clusterlab import (
     durable,
     explore,
 )
-from clusterlab.core import spec
-from clusterlab.core.spec import Dequeue, KeyValue, apply_to_machine, try_apply
+from clusterlab.core.spec import Dequeue, KeyValue, apply_in_place, try_apply
 from clusterlab.core.values import Splice, appending, apply_change, diff
 from clusterlab.core.values.appending import appended, was_appended_to
 from clusterlab.core.values.shapes import KNOWN_IMMUTABLE
@@ -37,7 +35,6 @@ LONG_LOG = (Entry(0),) * 1_100
 @pytest.fixture
 def low_thresholds(monkeypatch):
     monkeypatch.setattr(appending, "SHORT_MAX", 0)
-    monkeypatch.setattr(spec, "COPIED_KEYS_MAX", 0)
 
 
 class Backup(Message):
@@ -145,15 +142,23 @@ def test_a_write_copies_the_log_once_for_all_replicas_and_never_the_store():
     assert peak < 1.5 * 8 * 50_000  # each entry of a copy takes 8 bytes
 
 
-@pytest.mark.parametrize("is_shared", [False, True])
-def test_a_large_store_gives_the_same_results_and_earlier_versions_stay_intact(is_shared):
-    store = dict.fromkeys(range(500), 0)
+def test_a_store_that_changes_in_place_gives_the_same_results():
+    store = dict.fromkeys(range(5), 0)
     writes = [Put(1, 2), Put("new", 1), Put([], 1), CompareAndSet(1, 0, 5), CompareAndSet(1, 9, 5)]
     for operation in [*writes, Get(1), Get("missing"), Dequeue()]:
-        replica = SimpleNamespace(spec=KeyValue(), machine=dict(store))
-        earlier = replica.machine if is_shared else dict(store)
-        assert apply_to_machine(replica, operation) == try_apply(KeyValue(), store, operation)
-        assert earlier == store
+        expected = try_apply(KeyValue(), store, operation)
+        assert apply_in_place(KeyValue(), dict(store), operation) == expected
+
+
+def test_a_write_leaves_the_earlier_states_of_a_server_intact():
+    with Cluster(Raft.group(1), engine="sim") as cluster:
+        cluster.put("x", 1)
+        earlier = cluster.state("n1")
+        one_write = cluster.mark()
+        cluster.put("x", 2)
+        assert earlier["machine"] == {"x": 1}
+        cluster.rewind(one_write)
+        assert cluster.state("n1")["machine"] == {"x": 1}
 
 
 def run_with_faults():

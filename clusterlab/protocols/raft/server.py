@@ -22,7 +22,7 @@ from typing import Any, Self
 from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
 from clusterlab.core.quorum import majority
-from clusterlab.core.spec import KeyValue, Spec, apply_to_machine, invalid_in_every_state
+from clusterlab.core.spec import KeyValue, Spec, apply_in_place, invalid_in_every_state
 from clusterlab.core.values.appending import appended
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
 from clusterlab.protocols.raft import batching, display, flow_control, given, lost_entries
@@ -464,7 +464,7 @@ class Raft(Node):
     def apply(self, command: Command) -> None:
         """Apply a committed command to the state machine, unless it is a duplicate."""
         if self.is_new(command):
-            self.machine, result = apply_to_machine(self, command.operation)
+            self.machine, result = apply_in_place(self.spec, self.machine, command.operation)
             self.sessions[command.client] = (command.serial, result)
         self.reply_to_client(command)
 
