@@ -24,6 +24,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from difflib import get_close_matches
 from functools import cache
 from importlib import import_module
@@ -104,10 +105,11 @@ def questions(lab: str = "") -> dict[str, Question]:
 def _questions(lab: Lab) -> dict[str, Question]:
     modules = {Path(module.__file__).stem: module for module in lab.modules("questions")}
     return {
-        name: question._replace(
+        name: replace(
+            question,
             seen=_seen(modules[path.stem], name, question)
             if path.stem in modules
-            else NO_EXPERIMENT
+            else NO_EXPERIMENT,
         )
         for path in sorted(lab.folder.glob("*questions.toml"))
         if path.stem.isidentifier()
@@ -137,7 +139,7 @@ def for_traffic(name: str, question: Question) -> Question:
     observe = next((table[name] for table in tables if name in table), None)
     if observe is None:
         return question
-    return question._replace(seen=lambda run: question.index_of(observe(run)))
+    return replace(question, seen=lambda run: question.index_of(observe(run)))
 
 
 def exercises(lab: str = "") -> dict[str, Exercise | Quiz]:

@@ -18,7 +18,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.exercise import Answer
-from clusterlab.experiments.question import NamedOptions, Question
+from clusterlab.experiments.question import Question
 from clusterlab.replay.figures import to_json
 from clusterlab.replay.steps import RecordedStep, recorded_steps
 from clusterlab.sim import Simulation
@@ -110,12 +110,17 @@ class Decision:
     @property
     def question(self) -> Question:
         """The question and its options, without the state and the message."""
-        texts = {option.text: option.text for option in self.options}
-        hints = {option.text: option.explanation for option in self.options}
+        texts = tuple(option.text for option in self.options)
         answer = [option.is_correct for option in self.options].index(True)
-        because = hints.pop(self.options[answer].text)
-        asked = f"You are {self.node}. What do you do?"
-        return Question(asked, NamedOptions.of(texts, hints), answer, because)
+        wrong = (option for option in self.options if not option.is_correct)
+        return Question(
+            question=f"You are {self.node}. What do you do?",
+            options=texts,
+            option_names=texts,
+            answer=answer,
+            because=self.options[answer].explanation,
+            hints={option.text: option.explanation for option in wrong},
+        )
 
 
 def deliver(sim: Simulation, src: NodeId, dst: NodeId, message: str | None = None) -> None:

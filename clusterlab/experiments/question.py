@@ -29,12 +29,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict, final
+from typing import Any, NotRequired, TypeAlias, TypedDict, final
 
-from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.content import content_error, load, require_one_of
 
 Seen: TypeAlias = "Callable[[Any], int | None]"
@@ -105,31 +104,15 @@ class AliasEntry(TypedDict):
     same_as: str
 
 
-class NamedOptions(tuple[str, ...]):  # noqa: SLOT001 - a tuple's subclass can't have named slots
-    """A tuple with the text of each option of a question, along with their names and hints.
-
-    `Question` is a tuple that programs unpack, so these can't be added to it as fields.
-    """
-
-    names: tuple[str, ...]
-    hints: Mapping[str, str]
-    """The hint for each wrong option, keyed by the option's text."""
-    _observed: Mapping[str, str] = {}
-
-    @classmethod
-    def of(cls, texts: Mapping[str, str], hints: Mapping[str, str] | None = None) -> Self:
-        """Build the options from their texts and hints, both keyed by name."""
-        options = cls(texts.values())
-        options.names = tuple(texts)
-        options.hints = {texts[name]: hint for name, hint in (hints or {}).items()}
-        return options
-
-
-class Question(NamedTuple):
+@dataclass(frozen=True, kw_only=True)
+class Question:
     """A multiple-choice question, with its expected answer and an explanation."""
 
     question: str
     options: tuple[str, ...]
+    """The text of each option."""
+    option_names: tuple[str, ...]
+    """The name of each option, which progress files store."""
     answer: int
     """The index of the option that describes the usual result."""
     because: str
@@ -146,30 +129,10 @@ class Question(NamedTuple):
     title: str = ""
     """A short form of the question, for the list of experiments."""
     source: str = ""
-
-    @classmethod
-    def of(cls, question: str, *options: str, seen: Seen | None = None, hint: str = "") -> Self:
-        """Build a question from its options, followed by the explanation.
-
-        Start the correct option with `* ` and the others with `- `.
-
-        >>> Question.of("1 + 1?", "- 1", "* 2", "Count your thumbs.")[:3]
-        ('1 + 1?', ('1', '2'), 1)
-        """
-        *options_, because = options
-        correct = [place for place, option in enumerate(options_) if option.startswith("* ")]
-        if len(correct) != 1 or because.startswith(("- ", "* ")):
-            raise ScenarioError(
-                f"The question {question!r} needs one string per option, followed by the "
-                "explanation. Start the correct option with `* ` and the others with `- `."
-            )
-        texts = tuple(option[2:] for option in options_)
-        return cls(question, texts, correct[0], because, seen, hint)
-
-    @property
-    def option_names(self) -> tuple[str, ...]:
-        """The name of each option. For an option without a name, its text is used."""
-        return self.options.names if isinstance(self.options, NamedOptions) else self.options
+    hints: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """For each wrong option, by name, what is mistaken about it."""
+    observed: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """For an option that claims more than a run can show, by name, what the run did show."""
 
     def index_of(self, option_name: str | None) -> int | None:
         """The index of the option with this name, or None if there is no such option."""
@@ -177,7 +140,8 @@ class Question(NamedTuple):
 
     def hint_for(self, option: str) -> str:
         """Return the hint for the option with this text, or "" if it has none."""
-        return self.options.hints.get(option, "") if isinstance(self.options, NamedOptions) else ""
+        names = dict(zip(self.options, self.option_names, strict=True))
+        return self.hints.get(names[option], "") if option in names else ""
 
     def shown_by(self, run: Any) -> int | None:
         """Return the index of the option that matches a run, or None if no option does."""
@@ -189,14 +153,11 @@ class Question(NamedTuple):
 def observation_of(question: Question, index: int) -> str:
     """Return what a run that matches an option has shown, which leaves out the option's reason.
 
-    >>> question = Question.of("Is it lost?", "* No, because it is on disk.", "- Yes.", "")
-    >>> observation_of(question, 0)
-    'No.'
+    For example, "No, because it is on disk." becomes "No."
     """
-    options = question.options
-    if isinstance(options, NamedOptions) and options.names[index] in options._observed:
-        return options._observed[options.names[index]]
-    result, *reasons = _REASON.split(options[index])
+    if (name := question.option_names[index]) in question.observed:
+        return question.observed[name]
+    result, *reasons = _REASON.split(question.options[index])
     return f"{result}." if reasons else result
 
 
@@ -232,24 +193,26 @@ def read_all(paths: list[Path]) -> dict[str, Question]:
 
 
 def _from_entry(path: Path, name: str, entry: QuestionEntry) -> Question:
-    wrong = [option for option in entry["options"] if option != entry["answer"]]
+    names, options = tuple(entry["options"]), tuple(entry["options"].values())
+    wrong = [option for option in names if option != entry["answer"]]
     for option in entry.get("hints", {}):
         require_one_of(option, wrong, path, f"{name}.hints")
-    options = NamedOptions.of(entry["options"], entry.get("hints"))
-    options._observed = entry.get("observed", {})
-    for option in options._observed:
-        require_one_of(option, options.names, path, f"{name}.observed")
+    for option in entry.get("observed", {}):
+        require_one_of(option, names, path, f"{name}.observed")
     if len(options) < 2 or len(set(options)) < len(options):
         raise content_error(path, f"{name}.options", "give two or more options, all different.")
-    require_one_of(entry["answer"], options.names, path, f"{name}.answer")
+    require_one_of(entry["answer"], names, path, f"{name}.answer")
     return Question(
         question=entry["question"],
         options=options,
-        answer=options.names.index(entry["answer"]),
+        option_names=names,
+        answer=names.index(entry["answer"]),
         because=entry["explanation"],
         hint=entry.get("hint", ""),
         title=entry.get("title", entry["question"]),
         source=entry.get("source", ""),
+        hints=entry.get("hints", {}),
+        observed=entry.get("observed", {}),
     )
 
 

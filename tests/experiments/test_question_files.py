@@ -1,13 +1,12 @@
 """The TOML files of questions, and the functions that say which option a run shows."""
 
 import ast
-import copy
 
 import pytest
 
 from clusterlab.core.files.content import ContentError
 from clusterlab.exercises.catalog import COURSE, questions
-from clusterlab.experiments.question import Question, read, read_all
+from clusterlab.experiments.question import Question, observation_of, read, read_all
 from clusterlab.notebook.observation import observe
 
 TEXT = """
@@ -27,11 +26,20 @@ def saved(tmp_path, text, name="questions.toml"):
     return tmp_path / name
 
 
-def test_a_loaded_question_is_the_same_tuple_as_one_built_in_a_program(tmp_path):
-    question = read(saved(tmp_path, TEXT))["sum"]
-    assert question == Question("1 + 1?", ("1", "2"), 1, "Count your thumbs.", title="1 + 1?")
-    for same in (question, copy.deepcopy(question)):
-        assert same.option_names == ("one", "two")
+def test_a_question_has_the_texts_and_the_names_of_its_options(tmp_path):
+    assert read(saved(tmp_path, TEXT))["sum"] == Question(
+        question="1 + 1?",
+        options=("1", "2"),
+        option_names=("one", "two"),
+        answer=1,
+        because="Count your thumbs.",
+        title="1 + 1?",
+    )
+
+
+def test_an_observation_leaves_out_the_reason_of_its_option(tmp_path):
+    question = read(saved(tmp_path, TEXT.replace('"2"', '"Two, because I counted."')))["sum"]
+    assert observation_of(question, 1) == "Two."
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 """Progress files store options by name, and files that have positions keep their meaning."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -10,7 +11,6 @@ from clusterlab.classroom.grading.reports import class_summary
 from clusterlab.exercises import catalog
 from clusterlab.exercises.catalog import questions
 from clusterlab.experiments import known
-from clusterlab.experiments.question import NamedOptions
 from clusterlab.notebook.questions import option_texts
 from clusterlab.workspace import old_progress, progress
 
@@ -35,8 +35,12 @@ def test_predictions_and_observations_are_stored_by_name():
 @pytest.mark.parametrize("value", [0, "green"], ids=["position", "name"])
 def test_a_stored_prediction_survives_rewording_and_reordering(monkeypatch, value):
     text = write((AFTER_B263D25, "guessed", "14/second-proposal", value))
-    options = NamedOptions.of({"red": "Red!", "error": "An error!", "green": "Green!"})
-    rewritten = questions("14")["14/second-proposal"]._replace(options=options, answer=0)
+    rewritten = replace(
+        questions("14")["14/second-proposal"],
+        options=("Red!", "An error!", "Green!"),
+        option_names=("red", "error", "green"),
+        answer=0,
+    )
     for module in ("questions", "prediction"):
         monkeypatch.setattr(f"clusterlab.notebook.{module}.find_question", lambda _: rewritten)
     widget = predict("14/second-proposal")
