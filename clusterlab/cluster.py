@@ -102,29 +102,18 @@ class Cluster(BaseCluster, ABC):
     ) -> Self:
         """Start the chosen engine and return it."""
         nodes = node_list(nodes)
-        if unknown := sorted(options.keys() - {*_LIVE_OPTIONS, "record"}):
-            raise TypeError(
-                f"Cluster got an unexpected keyword argument {unknown[0]!r}. Its main options are "
-                "engine, seed, speed and network, as in network=Network(loss=0.1, delay_ms=50). "
-                "The servers take their own settings, as in Raft.group(5, heartbeat_ms=20)."
-            )
-        if host := first_program_host(nodes):
-            if engine not in (None, "sim"):
-                raise ScenarioError(f"{host} runs only in the simulator. Remove engine={engine!r}.")
-            engine, client = "sim", client or host.default_client
-        if withheld_methods(nodes):  # only a simulation repeats the recorded run
-            engine = "sim"
-        cluster = None if real is None else _real_servers(real, nodes, engine or default_engine())
-        if cluster is None:
-            client = client or partial(_client, _client_class(nodes))
-            options |= {"seed": seed, "network": network, "client": client}
-            options["speed"] = _effective_speed(speed)
-            if isinstance(network, Network):
-                _warn_of_short_timeouts(nodes, 2 * mean_ms(network.delay_ms))
-            if options.get("address") not in (None, "local"):  # an address asks for Ray, too
-                engine = engine or default_engine()
-            cluster = on_engine(engine, lambda chosen: _start(chosen, nodes, options))
-            control_of(cluster).look_ahead = _look_ahead
+        if real is None and isinstance(network, Network):
+            _warn_of_short_timeouts(nodes, 2 * mean_ms(network.delay_ms))
+        cluster = start_cluster(
+            nodes,
+            engine=engine,
+            seed=seed,
+            network=network,
+            client=client,
+            real=real,
+            speed=speed,
+            **options,
+        )
         return cast("Self", cluster)
 
     def __init_subclass__(cls) -> None:
@@ -136,6 +125,46 @@ class Cluster(BaseCluster, ABC):
     @classmethod
     def __subclasshook__(cls, other: type) -> bool:
         return BaseCluster in other.__mro__
+
+
+def start_cluster(
+    nodes: Iterable[Node],
+    *,
+    engine: str | None = None,
+    seed: int = 0,
+    network: Network | None = None,
+    client: ClientFactory | None = None,
+    real: str | None = None,
+    speed: float = 1.0,
+    **options: Any,
+) -> Cluster:
+    """Start a cluster as `Cluster` does, but without advice on its settings.
+
+    This is for a prepared experiment, whose network the user didn't choose.
+    """
+    nodes = node_list(nodes)
+    if unknown := sorted(options.keys() - {*_LIVE_OPTIONS, "record"}):
+        raise TypeError(
+            f"Cluster got an unexpected keyword argument {unknown[0]!r}. Its main options are "
+            "engine, seed, speed and network, as in network=Network(loss=0.1, delay_ms=50). "
+            "The servers take their own settings, as in Raft.group(5, heartbeat_ms=20)."
+        )
+    if host := first_program_host(nodes):
+        if engine not in (None, "sim"):
+            raise ScenarioError(f"{host} runs only in the simulator. Remove engine={engine!r}.")
+        engine, client = "sim", client or host.default_client
+    if withheld_methods(nodes):  # only a simulation repeats the recorded run
+        engine = "sim"
+    cluster = None if real is None else _real_servers(real, nodes, engine or default_engine())
+    if cluster is None:
+        client = client or partial(_client, _client_class(nodes))
+        options |= {"seed": seed, "network": network, "client": client}
+        options["speed"] = _effective_speed(speed)
+        if options.get("address") not in (None, "local"):  # an address asks for Ray, too
+            engine = engine or default_engine()
+        cluster = on_engine(engine, lambda chosen: _start(chosen, nodes, options))
+        control_of(cluster).look_ahead = _look_ahead
+    return cast("Cluster", cluster)
 
 
 def default_engine() -> str:
@@ -216,8 +245,6 @@ def _best_engine() -> str:
 
 def _warn_of_short_timeouts(nodes: list[Node], trip_ms: float) -> None:
     """Warn if a default timeout, which the user may never have seen, expires before any reply."""
-    if sys._getframe(2).f_globals.get("__name__", "").startswith("clusterlab."):
-        return  # a prepared experiment, whose network the user didn't choose
     if short := short_timeouts(nodes, trip_ms, built_in=True):
         warnings.warn(
             f"A round trip takes about {trip_ms:.0f} ms on this network, which is too slow for the "

@@ -11,7 +11,7 @@ from typing import Any
 
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.cluster import Cluster
+from clusterlab.cluster import Cluster, start_cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault
@@ -215,7 +215,7 @@ class Design:
         def client(name: NodeId, _servers: tuple[NodeId, ...]) -> Node:
             return Population(name, routes=users[0].configuration()["routes"])
 
-        cluster = Cluster(servers, **{"network": self.network, "client": client, **options})
+        cluster = start_cluster(servers, **{"network": self.network, "client": client, **options})
         for node in users:
             cluster.add_client(node)
         return cluster

@@ -21,7 +21,7 @@ from random import Random
 from typing import Any, TypeAlias
 
 from clusterlab.check.search.report import Report
-from clusterlab.cluster import Cluster
+from clusterlab.cluster import start_cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.tables import Metric, Metrics, Table
 from clusterlab.core.errors import (
@@ -247,7 +247,9 @@ class Experiment(ABC):
         """Create the cluster that the script runs on."""
         if engine == "sim" and not self.record:
             options = {"record": False, **options}
-        return Cluster(self.nodes(), engine=engine, seed=seed, network=self.network, **options)
+        return start_cluster(
+            self.nodes(), engine=engine, seed=seed, network=self.network, **options
+        )
 
     @abstractmethod
     def script(self, cluster: BaseCluster, context: RunContext) -> Results | None:

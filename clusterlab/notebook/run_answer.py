@@ -6,7 +6,7 @@ from itertools import chain
 from typing import Any
 
 from clusterlab.check.model.model import Model
-from clusterlab.cluster import Cluster
+from clusterlab.cluster import start_cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.markup import html
 from clusterlab.core.errors import ScenarioError
@@ -96,7 +96,7 @@ def run_answer(name: str, answer: type[Node], *, engine: str | None = None) -> A
     if not has_passed(exercise.name, answer):
         return AnswerRun(f"{class_name} hasn't passed yet. See the feedback above. {advice}")
     demo = demo_of(exercise, answer)
-    cluster = Cluster(demo.nodes, engine=engine, network=demo.network, speed=demo.speed)
+    cluster = start_cluster(demo.nodes, engine=engine, network=demo.network, speed=demo.speed)
     _started.append(cluster)
     _add_load(cluster, demo)
     nodes = [node.id for node in (*demo.nodes, *demo.clients) if isinstance(node, answer)]

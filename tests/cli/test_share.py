@@ -25,7 +25,7 @@ def requested(monkeypatch):
         clusters.append((engine, len(nodes)))
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(base, "Cluster", refuse)
+    monkeypatch.setattr(base, "start_cluster", refuse)
     return clusters
 
 

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from clusterlab.cluster import Cluster
+from clusterlab.cluster import start_cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display import draw
 from clusterlab.core.display.draw import Evidence
@@ -207,6 +207,6 @@ def search_nodes(leader: type[Node] = Coordinator, **options: Any) -> list[Node]
 
 def start_search() -> BaseCluster:
     """Start a leader and four workers in slow motion. Their client, Ada, searches once a second."""
-    cluster = Cluster(search_nodes(), speed=0.25, network=Network(delay_ms=(100, 120)))
+    cluster = start_cluster(search_nodes(), speed=0.25, network=Network(delay_ms=(100, 120)))
     cluster.add_client(Customer(ADA, to=("leader",), timeout_ms=TIMEOUT_MS))
     return cluster

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from clusterlab.cluster import Cluster
+from clusterlab.cluster import start_cluster
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.markup import html
 from clusterlab.core.display.words import join_with_and, pluralize
@@ -283,7 +283,7 @@ def _new_cluster(engine: str | None, slowdown: int = 1, **options: Any) -> BaseC
     speeds = (1 / slowdown,)
     nodes = computing_cluster(WORKERS, word_ms=WORD_MS, speeds=speeds, leader=Leader, **options)
     network = Network(delay_ms=(DELAY_MS, DELAY_MS))
-    return Cluster(nodes, engine=engine, network=network, speed=SPEED)
+    return start_cluster(nodes, engine=engine, network=network, speed=SPEED)
 
 
 def start(*, engine: str | None = None) -> BaseCluster:
