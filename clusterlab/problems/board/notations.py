@@ -2,10 +2,19 @@
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.board.raft_history import Log, malformation
-from clusterlab.problems.board.rows import BLANK, TERM_MAX, Layout, Notation, Row, counts, read_rows
+from clusterlab.problems.board.rows import (
+    BLANK,
+    TERM_MAX,
+    Layout,
+    Notation,
+    Row,
+    is_counting,
+    read_rows,
+)
 
 # --- Raft ---
 
@@ -29,7 +38,7 @@ _ENTRY = re.compile(
 
 def _is_log_header(text: str) -> bool:
     numbers = [*map(int, re.findall("[0-9]+", text))]
-    return bool(_TITLE.fullmatch(text) or (counts(numbers) and _INDEXES.fullmatch(text)))
+    return bool(_TITLE.fullmatch(text) or (is_counting(numbers) and _INDEXES.fullmatch(text)))
 
 
 def _may_be_numbered_logs(rows: list[list[int]], layout: Layout, _header: str) -> bool:
@@ -40,20 +49,22 @@ def _may_be_numbered_logs(rows: list[list[int]], layout: Layout, _header: str) -
     if not any(row[1:] for row in rows):
         return False
     if layout == "lines":
-        return counts(sorted(firsts)) or bool(malformation([""] * len(rows), [*map(tuple, rows)]))
+        logs = [tuple(row) for row in rows]
+        return is_counting(sorted(firsts)) or bool(malformation([""] * len(rows), logs))
     decreases = any(row[1] < row[0] for row in rows if row[1:])
-    return counts(firsts) and firsts[0] <= 1 and (decreases or (layout == "list" and len(rows) > 2))
+    are_row_numbers = is_counting(firsts) and firsts[0] <= 1
+    return are_row_numbers and (decreases or (layout == "list" and len(rows) > 2))
 
 
 RAFT = Notation(
-    "server",
-    "log",
-    "n",
-    "Give each server a line with only the term of each entry, separated by spaces, as in "
+    noun="server",
+    state="log",
+    letter="n",
+    form="Give each server a line with only the term of each entry, separated by spaces, as in "
     "“S1: 1 1 2”, “S2 (down): 1 1” or “S3: -”.",
-    re.compile(rf"(?i){BLANK}|t\d+\b(?! *:)"),
-    _is_log_header,
-    _may_be_numbered_logs,
+    keyword=re.compile(rf"(?i){BLANK}|t\d+\b(?! *:)"),
+    is_header=_is_log_header,
+    may_be_numbered=_may_be_numbered_logs,
 )
 
 
@@ -80,7 +91,7 @@ def read_logs(given: Sequence[object]) -> tuple[list[Row], list[Log], list[str]]
     if len(rows) == 1:  # a single log can occur if it can occur beside empty ones
         remarks.append("You gave one log, so the board has added two empty ones.")
         names = [name for name in ("n2", "n3", "n4") if name != rows[0].name]
-        rows, logs = [*rows, *(Row("", name, "", "") for name in names[:2])], [*logs, (), ()]
+        rows, logs = [*rows, *(Row(name=name) for name in names[:2])], [*logs, (), ()]
     return rows, logs, remarks
 
 
@@ -115,7 +126,7 @@ def _terms_only(rows: list[Row]) -> tuple[list[Row], list[str]]:
     fields = [("term", "index"), ("index", "term")][column][: 1 + is_pair]
     form = ", ".join((*fields, "command") if has_commands else fields)
     states = (" ".join(f"t{entry[column]}" for entry in log) for log in logs)
-    terms = [row._replace(state=state) for row, state in zip(rows, states, strict=True)]
+    terms = [replace(row, state=state) for row, state in zip(rows, states, strict=True)]
     return terms, [f"Each entry was read as ({form})."]
 
 
@@ -225,23 +236,23 @@ def _may_be_numbered_votes(rows: list[list[int]], layout: Layout, header: str) -
     if header or layout == "brackets":  # `_vote` holds each row to the header's columns
         return False
     is_below_vote = any(row[0] < row[1] for row in rows if row[1:])
-    is_counting = counts(firsts) and firsts[0] <= 1
+    are_row_numbers = is_counting(firsts) and firsts[0] <= 1
     if layout == "list":
-        return is_counting and is_below_vote
+        return are_row_numbers and is_below_vote
     if layout == "table":
         return is_below_vote or firsts == sorted(firsts)
-    return is_below_vote or (is_counting and any(row[1:] for row in rows))
+    return is_below_vote or (are_row_numbers and any(row[1:] for row in rows))
 
 
 PAXOS = Notation(
-    "acceptor",
-    "vote",
-    "a",
-    "Give each acceptor a line with its promised ballot, its accepted ballot and its value, as in "
-    "“A1: 3 2 Ada”, “A2 (down): 2 2 Ada” or “A3: 3 - -”.",
-    re.compile("(?i)" + "|".join(_KINDS[kind] for kind in "_VPAb") + "|highest|last"),
-    lambda text: not text or _columns(text),
-    _may_be_numbered_votes,
+    noun="acceptor",
+    state="vote",
+    letter="a",
+    form="Give each acceptor a line with its promised ballot, its accepted ballot and its value, "
+    "as in “A1: 3 2 Ada”, “A2 (down): 2 2 Ada” or “A3: 3 - -”.",
+    keyword=re.compile("(?i)" + "|".join(_KINDS[kind] for kind in "_VPAb") + "|highest|last"),
+    is_header=lambda text: not text or _columns(text),
+    may_be_numbered=_may_be_numbered_votes,
 )
 
 
@@ -266,7 +277,7 @@ def _vote(row: Row, columns: str) -> tuple[str, str, str]:
     elif kinds in ("nn", "xn") and re.fullmatch(r"[(\[<⟨].*[)\]>⟩]", row.state):
         kinds, words = f"A{kinds}", ["accepted", *words]
     match = next(filter(None, (state.fullmatch(kinds) for state in _STATES)), None)
-    if match is None or row.role or re.search("follower|candidate", row.note):
+    if match is None or row.role or row.note.says_non_leader:
         is_messages = re.match(r"p\d+ ", row.state)
         reason = "It lists messages, which you can play with be_the_network." if is_messages else ""
         raise PAXOS.refusal(row.line, reason)
