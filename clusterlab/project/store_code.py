@@ -7,7 +7,8 @@ from functools import cache
 from inspect import unwrap
 
 from clusterlab.core.errors import is_user_code
-from clusterlab.project.store_events import APPLY, INTERFACE, PROPOSE, RESTORE, TAKE, StoreEvent
+from clusterlab.project.store_calls import APPLY, INTERFACE, PROPOSE, RESTORE, TAKE
+from clusterlab.project.store_events import StoreEvent
 from clusterlab.replay.replicas import fields_determining
 from clusterlab.replay.source_lines import WIDTH, ExecutedLine, executed_lines, listing
 

@@ -14,13 +14,8 @@ from clusterlab.core.spec import Get, Put, Spec
 from clusterlab.core.values import canonical_key
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.operations import AddServer, Append, RemoveServer, Transaction
-from clusterlab.project.store_events import (
-    APPLY,
-    RESTORE,
-    TAKE,
-    StoreEvent,
-    StoreHistory,
-)
+from clusterlab.project.store_calls import APPLY, RESTORE, TAKE
+from clusterlab.project.store_events import StoreEvent, StoreHistory
 from clusterlab.project.store_values import contents, named_parts, text_of
 from clusterlab.project.systems import CLIENTS
 from clusterlab.replay.diagnosing.clues import wrong_reply

@@ -14,13 +14,9 @@ from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.history import History
 from clusterlab.core.spec import Spec
 from clusterlab.core.values import canonical_key
+from clusterlab.project.store_calls import APPLY, TAKE
 from clusterlab.project.store_code import listings
-from clusterlab.project.store_events import (
-    APPLY,
-    TAKE,
-    StoreEvent,
-    StoreHistory,
-)
+from clusterlab.project.store_events import StoreEvent, StoreHistory
 from clusterlab.project.store_leads import Investigation, Lead
 from clusterlab.project.store_values import named_parts, text_of
 from clusterlab.replay.diagnosing.clues import Clue
