@@ -27,7 +27,7 @@ No steps were needed.
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -59,6 +59,18 @@ class Sentence(NamedTuple):
         return f"#{self.seq} {self.text}"
 
 
+class Delivery(NamedTuple):
+    """A step in which a node receives a message, for a story that has its own words for those."""
+
+    src: NodeId
+    dst: NodeId
+    message: Any
+    overtaken: Any
+    """An earlier message on the same link that is still in flight, or None."""
+    effects: Sequence[str]
+    """What the receiver does, as verb phrases such as "votes for n1 in term 2"."""
+
+
 @dataclass(frozen=True)
 class Story:
     """The explanation of a run: its steps in order, followed by a description of the violation."""
@@ -86,6 +98,7 @@ def explain_run(
     *,
     property: str | None = None,  # noqa: A002 - the name that reports use
     explanation: str = "",
+    describe_delivery: Callable[[Delivery], str] | None = None,
 ) -> Story:
     """Explain the steps that led to the end of a run.
 
@@ -97,13 +110,16 @@ def explain_run(
         explanation: How the property was violated. Defaults to the explanation stored in a shrunk
             trace. If this text mentions a node, the steps that led to that node's final state are
             included.
+        describe_delivery: Returns the text of a step that receives a message. The default names
+            the message's class and fields.
 
     Returns:
         The explanation, which you can print or display in a notebook.
     """
     property = property or trace.meta.get("property")  # noqa: A001 - as above
     explanation = explanation or trace.meta.get("explanation", "")
-    return _Explainer(trace, list(nodes) or trace.nodes).explain(property, explanation)
+    explainer = _Explainer(trace, list(nodes) or trace.nodes, describe_delivery)
+    return explainer.explain(property, explanation)
 
 
 class _Step(NamedTuple):
@@ -118,8 +134,14 @@ class _Step(NamedTuple):
 
 
 class _Explainer:
-    def __init__(self, trace: Trace, nodes: Sequence[Node]) -> None:
+    def __init__(
+        self,
+        trace: Trace,
+        nodes: Sequence[Node],
+        describe_delivery: Callable[[Delivery], str] | None,
+    ) -> None:
         self.trace = trace
+        self.describe_delivery = describe_delivery
         self.outputs: dict[int, list[AnyEvent]] = defaultdict(list)
         for event in trace:
             if event.cause is not None and event.kind not in ("deliver", "drop"):
@@ -213,7 +235,9 @@ class _Explainer:
 
     def _describe_step(self, step: _Step, restarted: _Step | None) -> str:
         node = step.begin.node or ""
-        text = describe_input(step.begin) + self._overtaken(step.begin)
+        text = describe_input(step.begin)
+        if (overtaken := self._overtaken(step.begin)) is not None:
+            text += f", ahead of the earlier {abbreviate(overtaken)}"
         if step.begin.kind == "kill":
             self.state_at_crash[node] = step.before
         elif any(item.kind == "kill" for item in step.outputs):
@@ -235,20 +259,23 @@ class _Explainer:
                 )
             elif output.kind == "error":
                 clauses.append(f"fails with an error: {output.data['error']}".rstrip("."))
+        if self.describe_delivery is not None and step.begin.kind == "deliver":
+            src, message = step.begin.data["src"], step.begin.data["msg"]
+            return self.describe_delivery(Delivery(src, node, message, overtaken, clauses))
         if not clauses:
             return f"{text}."
         ends_with_node = step.begin.kind == "fire" or is_external(step.begin)
         return f"{text}{', which' if ends_with_node else '. It'} {join_with_and(clauses)}."
 
-    def _overtaken(self, event: AnyEvent) -> str:
-        """Name an earlier message that the network delayed until after this one, if any."""
+    def _overtaken(self, event: AnyEvent) -> Any:
+        """Return an earlier message that the network delayed until after this one, or None."""
         if event.kind != "deliver":
-            return ""
+            return None
         link, sent = (event.data["src"], event.node), self._source(event)
         for earlier, end in self.reordered[link]:
             if earlier.seq < sent and event.seq < end:
-                return f", ahead of the earlier {abbreviate(earlier.data['msg'])}"
-        return ""
+                return earlier.data["msg"]
+        return None
 
     def _changes(self, node: NodeId, step: _Step) -> list[str]:
         clauses = []

@@ -65,10 +65,13 @@ class ViolationDisplay:
     """Whether `state` points to the bug, so that a view lists it even if it draws the logs."""
 
     @classmethod
-    def of(cls, result: HasViolation | Trace | Diagnosis) -> ViolationDisplay | None:
+    def of(
+        cls, result: HasViolation | Trace | Diagnosis, *, story: Story | None = None
+    ) -> ViolationDisplay | None:
         """Return the violation in a report or trace, or None if there is none to show.
 
-        A trace that was saved with its violation stores the violation in `meta`.
+        A trace that was saved with its violation stores the violation in `meta`. A `story` takes
+        the place of the result's own.
         """
         if isinstance(result, Diagnosis):
             result = result.trace
@@ -80,7 +83,8 @@ class ViolationDisplay:
         if not name or trace is None or not trace.events:
             return None
         explanation = explanation.removeprefix(f"{name}: ")
-        story = result.story() if hasattr(result, "story") else None
+        if story is None and hasattr(result, "story"):
+            story = result.story()
         if not isinstance(story, Story):  # a shrunk fault schedule has only a text
             story = explain_run(trace, property=name, explanation=explanation)
         story = replace(story, sentences=tuple(_at_its_end(s, trace) for s in story.sentences))

@@ -1,16 +1,15 @@
 """What the finale needs: the learner's Raft, the sales page, the fuzzer and the scoreboard."""
 
-import re
-from dataclasses import replace
 from functools import partial
+from typing import Self, override
 
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.core.display.sentences import name_operation, sentence
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Buy, KeyValue
-from clusterlab.core.trace import Trace
 from clusterlab.course.lab_33_your_own_raft.assembly import my_raft
 from clusterlab.course.lab_33_your_own_raft.own_file import (
     check_my_raft,
@@ -25,7 +24,7 @@ from clusterlab.fuzz.builtin_models.workloads import client
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.ticket_shop import ORDERS
-from clusterlab.replay.story import Sentence, describe_input
+from clusterlab.replay.story import Delivery, explain_run
 from clusterlab.views import show
 from clusterlab.views.finding import ViolationDisplay
 
@@ -44,12 +43,22 @@ __all__ = [
 class _Office(Client):
     """An office that serves only its own customers, so that shrinking can't turn Bob into B."""
 
+    @override
     def on_invoke(self, src: NodeId, m: Invoke) -> None:
         if not isinstance(m.operation, Buy) or m.operation.customer in ORDERS[self.id].customers:
             super().on_invoke(src, m)
 
+    @override
+    def describe_change(self, name: str, before: Self) -> str:
+        """Name an order by its customer and seat."""
+        has_new_operation = self.operation is not None and self.serial != before.serial
+        if name == "operation" and has_new_operation:
+            return f"starts {name_operation(self.operation)}"
+        return super().describe_change(name, before)
+
 
 def _offices(servers: tuple[NodeId, ...], _seed: int) -> list[Node]:
+    """Return the shop's offices, with the settings of the fuzzer's usual clients."""
     offices: list[Node] = []
     for name, orders in ORDERS.items():
         settings = dict(client(servers, 1, orders).configuration())
@@ -78,27 +87,29 @@ def replay_failure(report: FuzzReport) -> object:
     """Shrink the fuzzer's first failing run, and return its replay. Without one, return None."""
     if report.run is None:
         return None
-    model = report.fuzzed[report.run.seed % len(report.fuzzed)]
+    model = report.fuzzed[report.run.seed % len(report.fuzzed)]  # the seeds take the models in turn
     shrunk = shrink_run(model, report.run, search_s=0)
-    if not isinstance(shrunk, Counterexample) or (finding := ViolationDisplay.of(shrunk)) is None:
+    if not isinstance(shrunk, Counterexample):
         return show(report, hide="index")
     from clusterlab.views.cluster_view import ClusterView  # noqa: PLC0415 - widgets load slowly
 
-    steps = tuple(_in_plain_words(step, shrunk.trace) for step in finding.story.sentences)
-    finding = replace(finding, story=replace(finding.story, sentences=steps))
-    return ClusterView(shrunk.trace, finding=finding, hide="index")
+    story = explain_run(
+        shrunk.trace,
+        shrunk.nodes,
+        property=shrunk.property,
+        explanation=shrunk.explanation,
+        describe_delivery=_in_plain_words,
+    )
+    return ClusterView(shrunk.trace, finding=ViolationDisplay.of(shrunk, story=story), hide="index")
 
 
-def _in_plain_words(step: Sentence, trace: Trace) -> Sentence:
-    """Quote a step's message as the puzzles do, instead of listing its fields."""
-    event, text = trace[step.seq], step.text
-    if event.kind == "deliver":
-        src, message = event.data["src"], event.data["msg"]
-        if src == WORLD:
-            text = f"The {step.node} office takes {name_operation(message.operation)}."
-        else:
-            quoted = f"{src} tells {step.node}: “{sentence(message)}.”"
-            text = text.replace(f"{describe_input(event)}. It", f"{quoted} {step.node}")
-            text = text.replace(f"{describe_input(event)}.", quoted)
-    text = re.sub(r"Buy\(seat=(\d+), customer='(\w+)'\)", r"\2's order for seat \1", text)
-    return step._replace(text=text)
+def _in_plain_words(delivery: Delivery) -> str:
+    """Quote a message as the puzzles do, instead of listing its fields."""
+    if delivery.src == WORLD:
+        return f"The {delivery.dst} office takes {name_operation(delivery.message.operation)}."
+    sentences = [f"{delivery.src} tells {delivery.dst}: “{sentence(delivery.message)}.”"]
+    if delivery.overtaken is not None:
+        sentences.append(f"This arrives ahead of the earlier “{sentence(delivery.overtaken)}.”")
+    if delivery.effects:
+        sentences.append(f"{delivery.dst} {join_with_and(delivery.effects)}.")
+    return " ".join(sentences)
