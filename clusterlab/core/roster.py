@@ -105,6 +105,7 @@ def new_trace[T: Trace](cls: type[T], engine: str, seed: int, servers: Sequence[
         classes={node.id: type(node).__name__ for node in servers},
     )
     trace.nodes = tuple(node.copy() for node in servers)
+    trace.choices = {}
     return trace
 
 

@@ -4,6 +4,7 @@ A trace is a list of events, and it is the only input to the views, checkers and
 `trace_events.py` defines the kinds of events and their data. A trace is saved in the JSON Lines
 format, with a header followed by one event per line. The header's `origins` say where the class of
 each value was defined, and its `events`, if present, is the number of events that were saved.
+A step that called `choose` has the key `choices` in its line, if the header says `has_choices`.
 `trace_format.py` upgrades the files of earlier versions.
 
 `at_ms` is cluster time, which is virtual time in the simulator and real time multiplied by `speed`
@@ -21,6 +22,7 @@ from __future__ import annotations
 import gc
 import hashlib
 import json
+import operator
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -74,6 +76,9 @@ FAULT_KINDS = frozenset(FAULT_CLASSES)
 
 _HEAD_CHARS = 65_536
 
+Choices: TypeAlias = dict[int, tuple[int, ...]]
+"""For each step that called `choose`, by its `seq`, the index of the option that each call got."""
+
 Delivery: TypeAlias = tuple[int, NodeId, NodeId | None, Any, int | None]
 """A `deliver` event as (seq, src, dst, message, cause)."""
 
@@ -90,10 +95,8 @@ class Trace:
 
     drawings: Mapping[str, Any] | None = None
     """The nodes' figures over time (see `Node.drawing`). Set only for traces loaded from a file."""
-    choices: dict[int, tuple[int, ...]] | None = None
-    """If the engine kept them, the options that `choose` picked in each step. They aren't saved.
-
-    A replay can infer them, but that is slow if a choice affects nothing until much later.
+    choices: Choices | None = None
+    """What `choose` returned, or None if that wasn't recorded, as in a file of format 1.
 
     :meta private:
     """
@@ -117,7 +120,7 @@ class Trace:
 
     :meta private:
     """
-    has_origins = True  # false for a file that lacked them, which is then saved as it was
+    has_origins = True  # false for a file that lacked them, which is then saved without them
     """:meta private:"""
 
     def __init__(self, **meta: Any) -> None:
@@ -142,6 +145,33 @@ class Trace:
         seq = len(self.events)
         self.events.append(cast("AnyEvent", TraceEvent(seq, at_ms, node, kind, data, cause)))
         return seq
+
+    def add_choice(self, step: int, index: int) -> None:
+        """Record the index of the option that `choose` returned in the step with this `seq`.
+
+        :meta private:
+        """
+        assert self.choices is not None
+        self.choices[step] = (*self.choices.get(step, ()), index)
+
+    def choices_before(self, count: int) -> Choices:
+        """Return a copy of the choices that the steps among the first `count` events made.
+
+        :meta private:
+        """
+        choices = dict(self.choices or {})  # at once, because another thread may add to them
+        return {seq: indexes for seq, indexes in choices.items() if seq < count}
+
+    def prefix(self, count: int) -> Trace:
+        """Return a trace of the first `count` events, which doesn't grow with this one.
+
+        :meta private:
+        """
+        new = Trace(**self.meta)
+        new.events, new.nodes, new.drawings = self.events[:count], self.nodes, self.drawings
+        new.choices = None if self.choices is None else self.choices_before(count)
+        new.has_origins = self.has_origins
+        return new
 
     def take_nodes_from(
         self, other: Trace, servers: Sequence[NodeId], clients: Sequence[NodeId]
@@ -324,11 +354,19 @@ class Trace:
         # A message is in several events: it is sent, often to many nodes, and then delivered.
         encode_value = cached_by_identity(partial(encode, origins=origins))
         dumps = json.JSONEncoder(ensure_ascii=False, check_circular=False).encode
+        choices = self.choices or {}
+
+        def line_of(event: AnyEvent) -> str:
+            record = event.to_json(encode_value)
+            if event.seq in choices:
+                record["choices"] = choices[event.seq]
+            return dumps(record)
+
         with no_garbage_collection():
             drawings = drawings_of(self) if self.nodes else self.drawings
-            lines = [dumps(event.to_json(encode_value)) for event in self.events]
-            header = {**new_header(self.meta, origins, drawings), **extra}
-        yield json.dumps(header, sort_keys=True, check_circular=False)
+            lines = [line_of(event) for event in self.events]
+            header = new_header(self.meta, origins, drawings, has_choices=self.choices is not None)
+        yield json.dumps({**header, **extra}, sort_keys=True, check_circular=False)
         yield from lines
 
     def digest(self) -> str:
@@ -350,8 +388,7 @@ class Trace:
             TraceError: The file can't be written, or a value is nested hundreds of levels deep.
         """
         try:
-            count = {"events": len(self)} if self.has_origins else {}
-            lines = (line + "\n" for line in self._lines(count))
+            lines = (line + "\n" for line in self._lines({"events": len(self)}))
             return save_text(
                 "the trace", path, lines, TraceError, compress=str(path).endswith(".gz")
             )
@@ -421,14 +458,16 @@ class Trace:
                     trace.meta, trace.drawings = header["meta"], header.get("drawings")
                     origins, saved_count = header["origins"], int(header.get("events", 0))
                     trace.has_origins = origins is not None
+                    trace.choices = {} if header["has_choices"] else None
                     if vocabulary is None:
                         classes = TraceClasses(trace.meta.get("classes", {}).values())
                     else:
                         classes = {**classes, **vocabulary}
                     continue
-                trace.events.append(
-                    _decode_event(upgrade.event(record), len(trace), classes, origins)
-                )
+                record = upgrade.event(record)
+                if trace.choices is not None and "choices" in record:
+                    trace.choices[len(trace)] = tuple(map(operator.index, record.pop("choices")))
+                trace.events.append(_decode_event(record, len(trace), classes, origins))
             except RecursionError:
                 raise TraceError(
                     f"Line {number} of {name} is nested too deeply to be a trace record. Choose a "

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeAlias
 from clusterlab.core.errors import TraceError
 from clusterlab.core.values.encoding import Origins
 
-FORMAT_VERSION = 1
+FORMAT_VERSION = 2
 """The version that `Trace.save` writes."""
 
 FILE_START = b'{"clusterlab_trace"'
@@ -37,7 +37,18 @@ def _add_unknown_origins(header: Record) -> Record:
     return {**header, "origins": None}
 
 
-UPGRADES: dict[int, Upgrade] = {0: Upgrade(header=_add_unknown_origins)}
+def _add_unknown_choices(header: Record) -> Record:
+    """Version 1 doesn't say what `choose` returned. Inferring that takes the nodes' code.
+
+    So it is left to `clusterlab.replay.old_choices`.
+    """
+    return {**header, "has_choices": False}
+
+
+UPGRADES: dict[int, Upgrade] = {
+    0: Upgrade(header=_add_unknown_origins),
+    1: Upgrade(header=_add_unknown_choices),
+}
 """For each old version, the upgrade to the next version."""
 
 
@@ -78,11 +89,17 @@ def _chain(functions: list[Callable[[Record], Record]]) -> Callable[[Record], Re
 
 
 def new_header(
-    meta: Mapping[str, Any], origins: Origins | None, drawings: Mapping[str, Any] | None
+    meta: Mapping[str, Any],
+    origins: Origins | None,
+    drawings: Mapping[str, Any] | None,
+    *,
+    has_choices: bool,
 ) -> Record:
     """Return the first line of a file. `origins` is None if they are unknown."""
-    header = {"clusterlab_trace": FORMAT_VERSION, "meta": meta, "origins": origins}
-    if origins is None and FORMAT_VERSION == 1:
-        # A file of version 0 is saved exactly as it was loaded.
-        del header["origins"]
+    header = {
+        "clusterlab_trace": FORMAT_VERSION,
+        "meta": meta,
+        "origins": origins,
+        "has_choices": has_choices,
+    }
     return {**header, "drawings": drawings} if drawings else header

@@ -148,8 +148,8 @@ def check_class(exercise: Exercise, answer: Any) -> Feedback:
 def _with_code(feedback: Feedback, packed: str, answer: Answer) -> Trace:
     """Return the counterexample with its nodes, and the lab's sentence on its last wrong step."""
     assert feedback.trace is not None
-    trace = Trace(**feedback.trace.meta)
-    trace.events, trace.nodes = feedback.trace.events, unpack(packed, answer)
+    trace = feedback.trace.prefix(len(feedback.trace))
+    trace.nodes = unpack(packed, answer)
     own_nodes = [node.id for node in trace.nodes if answer in type(node).__mro__]
     # Even if the learner's code can't repeat the whole run, single steps may have explanations.
     with suppress(Exception, HandlerTimeout, SystemExit), unobserved(), limiting_loops():

@@ -371,7 +371,7 @@ class _Run:
     def _create_world(self) -> World:
         servers, clients = self.runner.cluster(self.seed)
         network = self.model.network or default_network(self.faults)
-        world = World(servers, seed=self.root_seed, network=network, keep_choices=True)
+        world = World(servers, seed=self.root_seed, network=network)
         crashes.obey(
             world, self.faults, LOSS_RATES if is_crash_seed(self.seed) else crashes.LOSS_RATES
         )

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import mmap
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from random import Random
 from typing import Any, Self
@@ -84,11 +84,12 @@ class LiveEnv(Env):
     too.
     """
 
-    __slots__ = ("_random", "at_ms", "clock")
+    __slots__ = ("_on_choice", "_random", "at_ms", "clock")
 
-    def __init__(self, random: Random, clock: Clock) -> None:
+    def __init__(self, random: Random, clock: Clock, on_choice: Callable[[int], None]) -> None:
         super().__init__()
         self._random = random
+        self._on_choice = on_choice
         self.clock = clock
         self.at_ms = 0.0
         """The cluster time at which the current step began. The host sets it."""
@@ -99,5 +100,7 @@ class LiveEnv(Env):
         return local_time(self.at_ms, self.clock)
 
     def choose[T](self, options: Sequence[T]) -> T:
-        """Pick an option using the node's own random number generator."""
-        return options[int(self._random.random() * len(options))]
+        """Pick an option using the node's own random number generator, and report its index."""
+        index = int(self._random.random() * len(options))
+        self._on_choice(index)
+        return options[index]

@@ -313,7 +313,7 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
             servers = tuple(node.id for node in snapshot.servers)
             clients = tuple(node.id for node in snapshot.clients)
             trace = Trace()
-            trace.events = list(snapshot.events)
+            trace.events, trace.choices = list(snapshot.events), dict(snapshot.choices)
             trace.take_nodes_from(self._trace, servers, clients)
             was_held = self.pacer.is_held
             self.pacer.hold()

@@ -366,6 +366,10 @@ class Host:
         if outputs or self._record:
             self.outbox.records.append((r.STEP, at_ms, hosted.id, trigger, outputs))
 
+    def _record_choice(self, index: int) -> None:
+        if self._record:
+            self.outbox.outputs.append((r.CHOSE, index))
+
     # --- the effects ---
 
     def perform_effects(self) -> None:
@@ -438,7 +442,7 @@ class Host:
         for start in starts:
             node_id = start.node.id
             random = Random(f"{self.config.seed} {node_id} {self._incarnation}")
-            env = LiveEnv(random, start.clock)
+            env = LiveEnv(random, start.clock, self._record_choice)
             node, saved = start.node, dict[str, Any]()
             if start.again:
                 saved = self.disk.read(node_id, self._wire)

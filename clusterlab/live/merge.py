@@ -74,6 +74,7 @@ class Merger:
         self._loads = wire.loads
         self._exact_ms = self._rounded_ms = 0.0
         self._events = trace.events
+        self._add_choice = trace.add_choice
         self._limit = limit
         self._full = False
         self._statuses = statuses
@@ -390,6 +391,9 @@ class Merger:
                 self._add_unless_full(at_ms, node, "cancel_timer", {"timer": timer}, cause)
             case r.NOTE, name, data:
                 self._add(at_ms, node, "note", {"name": name, "data": data}, cause)
+            case r.CHOSE, index:
+                if cause is not None:
+                    self._add_choice(cause, index)
             case r.CHECKPOINT, pickled:
                 if not self._full:
                     self.checkpoints.append((len(self._events), node, pickled))

@@ -43,6 +43,7 @@ STARTED, SILENT, DELIVERED, FIRED, SUBMITTED = range(5)
 SAVE, SEND, DUPLICATE, LOST, TO_WORLD, SET_TIMER, CANCEL_TIMER = range(7)
 NOTE, STATE, INVOKED, RETURNED, KILLED, FAILED, PRINTED, APPEND = range(7, 15)
 CHECKPOINT = 15  # the pickled node after the step, from which a rewind can replay it
+CHOSE = 16  # the index of the option that one call of `choose` returned
 
 Record: TypeAlias = tuple[Any, ...]
 MessageName: TypeAlias = tuple[int, int]

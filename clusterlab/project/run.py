@@ -86,7 +86,7 @@ class Run:
         self.properties = with_replica_invariants(system.properties, self.nodes)
         self.groups = dict(system.groups)
         """The current members of each group."""
-        self.sim = World(system.servers, seed=seed, network=network, keep_choices=True)
+        self.sim = World(system.servers, seed=seed, network=network)
         for client in self.nodes[len(system.servers) :]:
             self.sim.add_client(client)
         self.servers, self.clients = self.sim.servers, self.sim.clients

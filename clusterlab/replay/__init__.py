@@ -2,7 +2,8 @@
 
 | question | module |
 |---|---|
-| Does the code reproduce the trace? | `replay`, with `agreement` and `choices` |
+| Does the code reproduce the trace? | `replay`, with `node_replay`, `agreement` and `choices` |
+| What did `choose` return, if an old file doesn't say? | `old_choices` |
 | What was each node's state at each point? | `reconstruct`, with `checkpoints` |
 | What did each node draw? | `drawings`, with `figures` |
 | What led to the violation? | `story`, with `changes` |

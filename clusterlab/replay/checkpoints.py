@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from clusterlab.core.trace import Trace, no_garbage_collection
 from clusterlab.core.trace_events import AnyEvent
-from clusterlab.replay.reconstruct import NodeTracker, Reconstruction, Script, Walk
+from clusterlab.replay.reconstruct import NodeTracker, Reconstruction, Walk
 
 SPACING = 250
 """The initial number of events between two checkpoints."""
@@ -17,13 +17,8 @@ CHECKPOINTS_MAX = 128
 class Checkpoints:
     """The checkpoints of a trace that may be growing, computed on demand."""
 
-    def __init__(self, trace: Trace, inferred: dict[int, Script] | None = None) -> None:
-        self._walk = Reconstruction(
-            trace,
-            choices=trace.choices,
-            in_place=not trace.choices,
-            inferred=None if trace.choices else inferred,
-        )
+    def __init__(self, trace: Trace) -> None:
+        self._walk = Reconstruction(trace, in_place=True)
         self._kept = [self._walk.copy()]
         self._spacing = SPACING
 

@@ -1,4 +1,4 @@
-"""Reconstruct the inputs that a trace may omit: a node's clock and the results of `choose`."""
+"""Give a step that runs again the same time and the same results of `choose`, or every result."""
 
 from collections.abc import Callable, Iterator, Sequence
 

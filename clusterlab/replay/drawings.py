@@ -34,7 +34,7 @@ from clusterlab.replay.figures import (
     one_line,
     to_json,
 )
-from clusterlab.replay.reconstruct import Reconstruction, Script, Walk
+from clusterlab.replay.reconstruct import Reconstruction, Walk
 
 EVENTS_MAX = 100_000
 """The maximum number of events to process at once. There is no limit for a running cluster."""
@@ -81,14 +81,11 @@ class Drawings:
     Args:
         trace: A trace from any engine. It may still be growing. If the trace was loaded from a file
             and has no nodes, the figures stored in the file are used.
-        inferred: See `Reconstruction`.
         walk: A new walk that reruns the nodes for another purpose too. If anything else advances
             it, no more figures are computed.
     """
 
-    def __init__(
-        self, trace: Trace, inferred: dict[int, Script] | None = None, walk: Walk | None = None
-    ) -> None:
+    def __init__(self, trace: Trace, walk: Walk | None = None) -> None:
         self.trace = trace
         self.changes: list[Change] = []
         self.reached = 0
@@ -98,10 +95,7 @@ class Drawings:
         """The role of each real server that reports items."""
         self._reports_read = 0
         self._walk = walk or Reconstruction(
-            trace,
-            only=lambda node: declaring_class(node) is not None,
-            in_place=True,
-            inferred=inferred,
+            trace, only=lambda node: declaring_class(node) is not None, in_place=True
         )
         self._declared: dict[NodeId, list[FigureJson]] = {}
         self._converted: Converted = {}

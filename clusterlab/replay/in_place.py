@@ -1,12 +1,12 @@
 """Rerun the recorded steps of a large node without copying the node before each of them.
 
-`step` copies a node, so that the step can be tried again with other choices. If the node's state
-grows with every write, those copies take quadratic time. So a large node that makes no choices is
-modified in place, as in the simulator. In the rare case that its previous state is needed after
-all, that state is computed again from an earlier copy.
+`step` copies a node, so that its previous state survives. If the node's state grows with every
+write, those copies take quadratic time. So a large node is modified in place, as in the simulator.
+In the rare case that its previous state is needed after all, that state is computed again from an
+earlier copy.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -19,8 +19,8 @@ from clusterlab.core.values.saving import common_prefix_length
 from clusterlab.core.values.tracking import Tracker, has_large_container
 from clusterlab.replay.choices import ScriptEnv
 
-CALM_STEPS = 64
-"""How many steps without a choice a node takes between two checks of its size."""
+SIZE_CHECK_STEPS = 64
+"""How many steps a node takes between two checks of its size."""
 UNDO_STEPS_MAX = 1_000
 """The node is copied after this many steps, which limits the work of `undo`."""
 UNDO_SHARE = 0.1
@@ -33,17 +33,13 @@ class InPlaceSteps:
     def __init__(self) -> None:
         self._tracker: Tracker | None = None
         self._origin: Node | None = None
-        self._taken: list[tuple[Event, int, int]] = []
-        """The steps since `_origin`, each with the node's time and its clock's jumps, in ms."""
-        self._calm_steps = self._all_steps = 0
+        self._taken: list[tuple[Event, int, Sequence[int], int]] = []
+        """The steps since `_origin`, each with the arguments of its `ScriptEnv`."""
+        self._copied_steps = self._all_steps = 0
 
     def owns(self, node: Node) -> bool:
         """Whether the next step will modify this node."""
         return self._tracker is not None and self._tracker.node is node
-
-    def note_choice(self) -> None:
-        """Note that a step made a choice, so that the node goes on being copied for a while."""
-        self._calm_steps = 0
 
     def try_step(
         self,
@@ -56,12 +52,12 @@ class InPlaceSteps:
         """Take a step in place. The trace has the write `saved` for it, and `disk` before it.
 
         Only a node that this method has returned is ever modified. The result is None if the node
-        is small, or if the step makes a choice or fails. Call `step` on `undo(node)` in that case.
+        is small, or if the step fails. Call `step` on `undo(node)` in that case.
         """
         if not self.owns(node):
-            self._calm_steps += 1
+            self._copied_steps += 1
             self._tracker = None
-            if self._calm_steps % CALM_STEPS or not _is_large(node):
+            if self._copied_steps % SIZE_CHECK_STEPS or not _is_large(node):
                 return None
             self._tracker, self._origin, self._taken = Tracker(node.copy()), node, []
         elif len(self._taken) >= max(UNDO_STEPS_MAX, UNDO_SHARE * self._all_steps):
@@ -69,12 +65,12 @@ class InPlaceSteps:
             self._origin, self._taken = node.copy(), []
         assert self._tracker is not None
         self._all_steps += 1
-        self._taken.append((event, env.now_ms, env.jumped_ms()))
+        self._taken.append((event, env.now_ms, env.script, env.jumped_ms()))
         try:
             result = _run(self._tracker, event, env)
         except NodeError:
             return None
-        return None if env.options else _without_other_patches(result, saved)
+        return _without_other_patches(result, saved)
 
     def _use_recorded_entries(self, disk: Mapping[str, Any]) -> None:
         """Replace each of the node's logs by the same log on its disk.
@@ -97,8 +93,8 @@ class InPlaceSteps:
         assert self._origin is not None
         tracker, self._tracker = Tracker(self._origin.copy()), None
         with unobserved(), suppress(NodeError):  # a handler may depend on a global variable
-            for event, now_ms, jumped_ms in self._taken[:-1]:
-                _run(tracker, event, ScriptEnv(now_ms, (), jumped_ms))
+            for event, now_ms, script, jumped_ms in self._taken[:-1]:
+                _run(tracker, event, ScriptEnv(now_ms, script, jumped_ms))
         restored: Node = tracker.node.copy()
         return restored
 

@@ -3,23 +3,21 @@
 `replay` verifies a complete trace against the code. `Reconstruction` trusts the trace instead, and
 passes each recorded input through `step` once, so it costs about as much as the original run.
 
-A reconstructed node can diverge from the original, for example if its class has changed or a random
-choice can't be inferred from its outputs. The trace records every disk write, so a divergence is
-detected at the node's next write. From then on, only that node's durable fields are reported.
+A reconstructed node can diverge from the original, for example if its class has changed. The trace
+records every disk write, so a divergence is detected at the node's next write. From then on, only
+that node's durable fields are reported.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import islice
-from typing import Any, NamedTuple, Protocol, TypeAlias
+from typing import Any, NamedTuple, Protocol
 
 from clusterlab._runtime.debugging import unobserved
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import FAULT_CLASSES
 from clusterlab.core.node import (
-    CancelTimer,
     Deliver,
     Event,
     Fire,
@@ -32,22 +30,14 @@ from clusterlab.core.node import (
     restart,
     step,
 )
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Choices, Trace
 from clusterlab.core.trace_events import AnyEvent, SaveEvent
 from clusterlab.core.values import Splice
-from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches, saves_match
-from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.agreement import STEPS, saves_match
+from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.in_place import InPlaceSteps
+from clusterlab.replay.old_choices import infer_choices
 from clusterlab.replay.recorded_host import RecordedHost
-from clusterlab.replay.replay import replay
-
-LOOKAHEAD_EVENTS = 400
-"""How many events to look ahead when searching for the outputs of a step that made choices."""
-SCRIPTS_MAX = 64
-"""The maximum number of choice sequences to try for one step."""
-
-Script: TypeAlias = tuple[int, ...]
-"""The index of the option that each call to `choose` returns in one step."""
 
 
 class NodeState(NamedTuple):
@@ -75,6 +65,8 @@ class NodeTracker(RecordedHost):
     saves: dict[int, Mapping[str, Any]] = field(default_factory=dict)
     """Disk writes that the trace hasn't confirmed yet, keyed by the step's sequence number."""
     diverged: bool = False
+    choices: tuple[int, ...] = ()
+    """The index of the option that each call to `choose` returned in the latest step."""
     _in_place: InPlaceSteps = field(default_factory=InPlaceSteps, init=False, compare=False)
 
     @property
@@ -118,31 +110,25 @@ class Reconstruction:
         trace: A trace from any engine. It may still be growing.
         nodes: The nodes in their initial state. Defaults to `trace.nodes`. For nodes that aren't
             included, only the durable fields are reported.
-        choices: The options that each step chose, keyed by sequence number. Pass this if a replay
-            has already determined the choices.
         only: Selects the nodes whose steps are executed. By default, all nodes are selected.
         in_place: Whether a step may modify a node that `trackers` has yielded. This is much faster
             for large nodes, but the caller must not keep such a node or any of its fields.
-        inferred: Collects the choices that are worked out from the steps' outputs. Reconstructions
-            of the same run can share it, so that only the first one has to search.
     """
 
     def __init__(
         self,
         trace: Trace,
         nodes: Iterable[Node] = (),
-        choices: Mapping[int, Sequence[int]] | None = None,
         only: Callable[[Node], bool] = lambda _: True,
         *,
         in_place: bool = False,
-        inferred: dict[int, Script] | None = None,
     ) -> None:
         self.trace = trace
         self.count = 0
         """The number of events processed so far."""
         self._given = tuple(nodes)
-        self._choices = choices or {}
-        self._inferred = inferred
+        self._inferred: dict[NodeId | None, Choices] = {}
+        """If the trace lacks its choices, those of each node that has made one. Copies share it."""
         self._only = only
         self._in_place = in_place
         self._trackers: dict[NodeId, NodeTracker] = {}
@@ -197,7 +183,8 @@ class Reconstruction:
 
         This reconstruction stays where it is, and the nodes that are yielded never change.
         """
-        walk = Reconstruction(self.trace, choices=self._choices, inferred=self._inferred)
+        walk = copy(self)
+        walk._in_place = False
         if name in self._trackers:
             tracker = self._trackers[name]._copy()
         else:
@@ -245,82 +232,33 @@ class Reconstruction:
     def _step(self, event: AnyEvent, tracker: NodeTracker) -> bool:
         if tracker.node is None or tracker.is_crashed or tracker.diverged:
             return False
+        choices = self._inferred.get(event.node, self.trace.choices) or {}
+        tracker.choices = choices.get(event.seq, ())
         after = self.trace.events[event.seq + 1 : event.seq + 2]
         if after and after[0].kind == "error" and after[0].cause == event.seq:
             return True  # The step failed. It may have been aborted in an infinite loop.
-        now_ms, script = clock_at(event, tracker.clock), self._choices.get(event.seq, ())
-        if not script and self._inferred:
-            script = self._inferred.get(event.seq, ())
-        result = None
+        new_env = partial(
+            ScriptEnv, clock_at(event, tracker.clock), tracker.choices, tracker.jumped_ms
+        )
+        env, result = new_env(), None
         if self._in_place:
             saved = after[0].data["values"] if after and after[0].kind == "save" else {}
-            env = ScriptEnv(now_ms, (), tracker.jumped_ms)
             result = tracker._in_place.try_step(
                 tracker.node, _input_of(event), env, saved, tracker.disk
             )
         if result is None:
-            node = tracker._in_place.undo(tracker.node)
-            env = ScriptEnv(now_ms, script, tracker.jumped_ms)
-            result = _run(node, event, env)
-            if env.options:
-                tracker._in_place.note_choice()
-                result = result if script else self._infer_choices(event, node, env, result)
+            tracker.node, env = tracker._in_place.undo(tracker.node), new_env()
+            result = _run(tracker.node, event, env)
+        if env.options and self.trace.choices is None and event.node not in self._inferred:
+            tracker.node = tracker._in_place.undo(tracker.node)
+            initial = next(n for n in self._given or self.trace.nodes if n.id == event.node)
+            self._inferred[event.node] = infer_choices(self.trace, initial)
+            return self._step(event, tracker)
         tracker.node = result.node
         for effect in result.effects:
             if isinstance(effect, Save):
                 tracker.saves[event.seq] = effect.values
         return True
-
-    def _infer_choices(self, event: AnyEvent, node: Node, env: ScriptEnv, first: Step) -> Step:
-        """Rerun a step with the choices that produce its recorded outputs.
-
-        `first` is the result of taking the first option of each choice, in `env`. It is returned
-        if no better choices are found.
-        """
-        following = self.trace.events[event.seq + 1 : event.seq + LOOKAHEAD_EVENTS]
-        recorded = [e for e in following if e.cause == event.seq and e.kind in OUTPUTS]
-        recorded = [e for e in recorded if e.kind not in ("state", "error", "cancel_timer")]
-        if _first_mismatch(first, recorded) is None:
-            return first
-        make = partial(ScriptEnv, env.now_ms, jumped_ms=env.jumped_ms())
-        run = partial(_run, node, event)
-        found = _settle_in_turn(run, env, first, recorded) if len(env.options) > 1 else None
-        tried = islice(each_choice_sequence(make, run), SCRIPTS_MAX)
-        matching = (
-            (script, one) for script, one in tried if _first_mismatch(one, recorded) is None
-        )
-        script, result = found or next(matching, ((), first))
-        if self._inferred is not None:
-            self._inferred[event.seq] = script
-        return result
-
-
-def _settle_in_turn(
-    run: Callable[[ScriptEnv], Step], env: ScriptEnv, first: Step, recorded: list[AnyEvent]
-) -> tuple[Script, Step] | None:
-    """Look for a step's choices one at a time, which is much faster than trying all combinations.
-
-    This works if each choice decides an output of its own, as when a node gossips to three random
-    peers. An option is then right if it moves the first mismatch to a later output.
-    """
-    script: list[int] = []
-    mismatch, tries = _first_mismatch(first, recorded) or 0, 0
-    while len(script) < len(env.options) and tries < SCRIPTS_MAX:
-        chosen = 0
-        for option in range(1, min(env.options[len(script)], SCRIPTS_MAX)):
-            tries += 1
-            attempt = ScriptEnv(env.now_ms, (*script, option), env.jumped_ms())
-            result = run(attempt)
-            moved_to = _first_mismatch(result, recorded)
-            if moved_to is None:
-                return (*script, option), result
-            if moved_to < mismatch:
-                break  # the first option was right
-            if moved_to > mismatch:
-                chosen, mismatch, env = option, moved_to, attempt
-                break
-        script.append(chosen)
-    return None
 
 
 def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple[Node, Node]]:
@@ -331,10 +269,7 @@ def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple
     started = {event.node for event in trace.of("start")}  # an error may end the run before that
     nodes = [node for node in nodes if node.id in started]
     current, states = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
-    choices = replay(trace, nodes).choices if nodes else {}
-    for event, tracker in Reconstruction(trace, nodes, choices).trackers(
-        len(trace) if nodes else 0
-    ):
+    for event, tracker in Reconstruction(trace, nodes).trackers(len(trace) if nodes else 0):
         if tracker.node is not None and event.node is not None:
             before, current[event.node] = current[event.node], tracker.node
             states[event.seq] = before, tracker.node
@@ -356,12 +291,3 @@ def _run(node: Node, event: AnyEvent, env: ScriptEnv) -> Step:
         return step(node, _input_of(event), env)
     except NodeError:
         return Step(node, ())
-
-
-def _first_mismatch(result: Step, recorded: list[AnyEvent]) -> int | None:
-    """Return the index of a step's first effect that differs from its recorded output, or None."""
-    effects = [effect for effect in result.effects if not isinstance(effect, CancelTimer)]
-    for index, (effect, event) in enumerate(zip(effects, recorded, strict=False)):
-        if not effect_matches(effect, event, timed=False):
-            return index
-    return None

@@ -27,9 +27,8 @@ def snapshot_after(
     Raises:
         ScenarioError: The nodes don't reproduce these events.
     """
-    past = trace.events[:count]
-    recorded = Trace(**trace.meta)
-    recorded.events = past
+    recorded = trace.prefix(count)
+    past = recorded.events
     started = list(dict.fromkeys(e.node for e in past if e.kind == "start" and e.node))
     clients = [name for name in trace.meta.get("clients", ()) if name in started]
     servers = trace.meta.get("servers") or [name for name in started if name not in clients]
@@ -65,6 +64,7 @@ def snapshot_after(
         statuses=reader.statuses,
         unstarted=frozenset(reader.restarting | waiting.keys()),
         events=past,
+        choices=replayed.choices if recorded.choices is None else recorded.choices,
         meta={"by_hand": True} if is_scripted else {},
         initial_nodes=[node.copy() for node in nodes],
     )

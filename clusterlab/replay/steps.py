@@ -21,7 +21,6 @@ from clusterlab.core.trace_events import AnyEvent, EventKind, SendData
 from clusterlab.core.values import equal
 from clusterlab.replay.choices import ScriptEnv, clock_at
 from clusterlab.replay.reconstruct import Reconstruction
-from clusterlab.replay.replay import replay
 from clusterlab.replay.replicas import Replica, replica_of
 
 FRAMEWORK_MODULES = (
@@ -168,7 +167,6 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
     latest = {node.id: node for node in nodes if node.id in began}
     if not latest:
         return []
-    choices = replay(trace, latest.values()).choices if trace.choices is None else trace.choices
     outputs: dict[int | None, list[AnyEvent]] = defaultdict(list)
     for event in trace:
         if event.kind not in ("deliver", "drop", "fire", "start"):
@@ -177,9 +175,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
     previous: dict[NodeId, RecordedStep] = {}
     steps: list[RecordedStep] = []
     count = 0
-    for event, tracker in Reconstruction(trace, list(latest.values()), choices).trackers(
-        len(trace)
-    ):
+    for event, tracker in Reconstruction(trace, latest.values()).trackers(len(trace)):
         if tracker.node is None or event.kind in ("save", "error"):
             continue
         name = tracker.node.id
@@ -197,7 +193,7 @@ def recorded_steps(trace: Trace, nodes: Sequence[Node]) -> list[RecordedStep]:
             )
             steps.append(current)
         current.outputs = outputs[event.seq]
-        current.now_ms, current.choices = clock_at(event, tracker.clock), choices.get(event.seq, ())
+        current.now_ms, current.choices = clock_at(event, tracker.clock), tracker.choices
         current.jumped_ms = tracker.jumped_ms
         latest[name] = current.after = tracker.node
         by_seq[event.seq] = previous[name] = current

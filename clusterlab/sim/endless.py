@@ -76,6 +76,7 @@ class EndlessWorld(World):
         records = self.trace.records
         records.forgotten = len(records)
         records.clear()
+        self.trace.choices = {}
 
     def is_blocked(self, src: NodeId, dst: NodeId) -> bool:
         """Whether a fault keeps all messages from crossing a link."""

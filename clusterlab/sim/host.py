@@ -21,6 +21,7 @@ class Surroundings(Protocol):
 
     now_ms: float
     random: Random
+    is_recording: bool
 
     @property
     def trace(self) -> Trace:
@@ -49,12 +50,16 @@ class HostEnv(Env):
 
     def choose[T](self, options: Sequence[T]) -> T:
         """Pick an option with the world's random numbers."""
-        index = int(self._world.random.random() * len(options))
-        trace = self._world.trace
-        if trace.choices is not None:
-            step = len(trace) - 1  # the step's effects are recorded after its handler returns
-            trace.choices[step] = (*trace.choices.get(step, ()), index)
+        world = self._world
+        index = int(world.random.random() * len(options))
+        if world.is_recording:
+            record_choice(world.trace, index)
         return options[index]
+
+
+def record_choice(trace: Trace, index: int) -> None:
+    """Record a choice of the handler that is running."""
+    trace.add_choice(len(trace) - 1, index)  # a step's effects are recorded after its handler
 
 
 class Channel:

@@ -89,8 +89,7 @@ class Recording(Trace):
         new = Recording()
         new._events, new.records = self._events[:count], self.records[:count]
         new.take_nodes_from(self, servers, clients)
-        if self.choices is not None:
-            new.choices = {seq: picked for seq, picked in self.choices.items() if seq < count}
+        new.choices = self.choices_before(count)
         return new
 
     def first_send(self, seq: int) -> int:

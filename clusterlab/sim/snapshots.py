@@ -35,6 +35,7 @@ def snapshot_of(world: World) -> ClusterSnapshot | None:
         faults=tuple(world.links.switch.faults),
         statuses=cast("dict[NodeId, StateData]", dict(world.statuses)),
         events=list(world.trace.events),
+        choices=world.trace.choices_before(len(world.trace)),
     )
 
 
@@ -53,7 +54,7 @@ def world_from(
     world.clients = tuple(node.id for node in snapshot.clients)
     trace = world.trace
     trace.meta.update(servers=list(world.servers), clients=list(world.clients), **snapshot.meta)
-    trace.events = list(snapshot.events)
+    trace.events, trace.choices = list(snapshot.events), dict(snapshot.choices)
     trace.nodes = tuple(snapshot.initial_nodes)
     for fault in snapshot.faults:
         world.links.apply(fault)

@@ -69,8 +69,7 @@ class World:
         servers: The servers, which are copied.
         seed: The seed for all delays, losses and choices.
         network: The conditions of every link.
-        record: If False, the trace leaves out sends, deliveries, timers and saves.
-        keep_choices: Whether the trace notes what each call of `choose` returned.
+        record: If False, the trace leaves out sends, deliveries, timers, saves and choices.
         start: Pass False to prepare the hosts first, and then call `start` for each one.
 
     >>> from clusterlab import Raft
@@ -92,7 +91,6 @@ class World:
         seed: int = 0,
         network: Network | None = None,
         record: bool = True,
-        keep_choices: bool = False,
         start: bool = True,
     ) -> None:
         servers = roster.node_list(servers)
@@ -111,7 +109,6 @@ class World:
         self.is_recording = record
         self.trace = roster.new_trace(self.trace_class, "sim", seed, servers)
         self.trace.meta["record"] = record
-        self.trace.choices = {} if keep_choices and record else None
         self.last_note_seq = -1
         """The latest `note`, `invoke` or `return` event, which saves monitors a search."""
         self.scripted_clock_ms: int | None = None

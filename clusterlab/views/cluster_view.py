@@ -19,7 +19,6 @@ from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
-from clusterlab.replay.reconstruct import Script
 from clusterlab.views.arrangements import AUTO, LayoutName, Part, check_layout
 from clusterlab.views.chapters import Chapter
 from clusterlab.views.damage import describe_damage
@@ -174,12 +173,9 @@ class ClusterView(ResponsiveWidget):
             self._given = trace
             self._state = State(trace.meta.get("servers", ()), trace.meta.get("clients", ()))
             self._past: dict[str, Any] | None = None
-            inferred: dict[int, Script] = {}
-            self.values = FieldHistory(trace, inferred)
+            self.values = FieldHistory(trace)
             shared = None if self.feed is None else self.feed.drawings
-            self._drawings = (
-                shared if shared and shared.trace is trace else Drawings(trace, inferred)
-            )
+            self._drawings = shared if shared and shared.trace is trace else Drawings(trace)
 
     @property
     def running(self) -> bool:

@@ -125,9 +125,7 @@ def run_id(trace: Trace) -> str:
 def trace_snapshot(trace: Trace) -> Trace:
     """Return a snapshot of a growing trace, with the same run ID."""
     trace = as_trace(trace)
-    now = Trace(**trace.meta)
-    now.events, now.nodes = trace.events.copy(), trace.nodes
-    now.drawings = trace.drawings
+    now = trace.prefix(len(trace))
     _runs[now] = run_id(trace)
     return now
 

@@ -12,8 +12,8 @@ ADVICE = "Pass a path of happens_before(trace), and show the same trace."
 
 def with_path(trace: Trace, path: Sequence[int]) -> Trace:
     """Return a copy of a trace whose replay highlights a path."""
-    copy = Trace(**{**trace.meta, "hops": hops_of(trace, path)})
-    copy.events, copy.nodes, copy.drawings = trace.events[:], trace.nodes, trace.drawings
+    copy = trace.prefix(len(trace))
+    copy.meta["hops"] = hops_of(trace, path)
     return copy
 
 

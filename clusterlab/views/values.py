@@ -25,7 +25,7 @@ from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import cached_by_identity, is_immutable
 from clusterlab.replay.checkpoints import Checkpoints, advance
 from clusterlab.replay.figures import term_of as number_in
-from clusterlab.replay.reconstruct import NodeState, NodeTracker, Reconstruction, Script, Walk
+from clusterlab.replay.reconstruct import NodeState, NodeTracker, Reconstruction, Walk
 
 JSON: TypeAlias = Any
 
@@ -74,9 +74,9 @@ class FieldChange(NamedTuple):
 class FieldHistory:
     """The fields of all nodes over a run, computed on demand from a trace that may be growing."""
 
-    def __init__(self, trace: Trace, inferred: dict[int, Script] | None = None) -> None:
+    def __init__(self, trace: Trace) -> None:
         self._trace = trace
-        self.checkpoints = Checkpoints(trace, inferred)
+        self.checkpoints = Checkpoints(trace)
         self._reader: _Reader | None = None
         """The reader of the latest window, which the next window may continue."""
         self.lock = RLock()

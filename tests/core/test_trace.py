@@ -124,8 +124,9 @@ def test_a_trace_round_trips_with_one_line_per_event(tmp_path: Path) -> None:
     lines = path.read_text(encoding="utf-8").split("\n")
     assert len(lines) == 13
     assert json.loads(lines[0]) == {
-        "clusterlab_trace": 1,
+        "clusterlab_trace": 2,
         "events": 11,
+        "has_choices": False,
         "meta": {"engine": "sim", "seed": 1},
         "origins": {"Hello": f"{__name__}:Hello"},
     }

@@ -60,11 +60,20 @@ def test_upgrades_are_applied_in_order_from_the_version_of_the_file(monkeypatch,
     assert list(Trace.parse(saved_again).lines()) == saved_again
 
 
-def test_a_file_without_origins_is_loaded_and_saved_unchanged():
-    lines = saved_lines(has_origins=False)
-    assert "origins" not in lines[0]
-    assert Trace.parse(lines)[0].data["msg"] == VersionedPut("x", 1)
-    assert list(Trace.parse(lines).lines()) == lines
+def test_a_file_without_origins_or_choices_is_saved_without_them():
+    header, event = '{"clusterlab_trace": 1, "meta": {}}', saved_lines(has_origins=False)[1]
+    loaded = Trace.parse([header, event])
+    for trace in (loaded, Trace.parse(loaded.lines())):
+        assert trace[0].data["msg"] == VersionedPut("x", 1)
+        assert (trace.has_origins, trace.choices) == (False, None)
+
+
+@pytest.mark.parametrize("choices", [3, ["first"], [1.5]])
+def test_damaged_choices_are_refused(choices):
+    header, event = map(json.loads, saved_lines())
+    records = [{**header, "has_choices": True}, {**event, "choices": choices}]
+    with pytest.raises(TraceError, match="Line 2 of the trace is not a trace record"):
+        Trace.parse(map(json.dumps, records))
 
 
 @pytest.mark.parametrize(

@@ -326,7 +326,7 @@ class Ticker(Node):
 
 
 def test_the_recorded_choices_are_those_that_a_replay_would_infer() -> None:
-    sim = World([Ticker("a")], seed=1, keep_choices=True)
+    sim = World([Ticker("a")], seed=1)
     sim.advance_to(500)
     recorded, sim.trace.choices = sim.trace.choices or {}, None
     inferred = replay(sim.trace, [Ticker("a")]).choices

@@ -21,7 +21,7 @@ def copying(monkeypatch):
             return work()
 
     monkeypatch.setattr(in_place, "UNDO_STEPS_MAX", 7)
-    monkeypatch.setattr(in_place, "CALM_STEPS", 8)
+    monkeypatch.setattr(in_place, "SIZE_CHECK_STEPS", 8)
     return call
 
 
@@ -78,7 +78,7 @@ def test_a_large_node_that_diverges_is_reported_with_its_last_correct_state(mist
 @pytest.mark.parametrize("work", [lambda trace: replay(trace, trace.nodes), figures])
 def test_a_large_node_is_rarely_copied(work, monkeypatch):
     trace, copied, copy = compacting_raft().trace, [], Node.copy
-    monkeypatch.setattr(in_place, "CALM_STEPS", 2)
+    monkeypatch.setattr(in_place, "SIZE_CHECK_STEPS", 2)
     monkeypatch.setattr(Node, "copy", lambda node: copied.append(node) or copy(node))
     work(trace)
     large = [node for node in copied if len(getattr(node, "machine", None) or ()) > 40]
@@ -94,7 +94,7 @@ def test_a_log_is_replaced_only_by_the_same_log_from_the_trace(recorded, is_used
         log: tuple = durable(tuple(range(1, 3)))
 
     monkeypatch.setattr(in_place, "UNDO_STEPS_MAX", 1)
-    monkeypatch.setattr(in_place, "CALM_STEPS", 1)
+    monkeypatch.setattr(in_place, "SIZE_CHECK_STEPS", 1)
     steps, node = in_place.InPlaceSteps(), Large("n1")
     for _ in range(3):
         node, effects = steps.try_step(node, Start(), ScriptEnv(0, (), 0), {}, {"log": recorded})
@@ -108,7 +108,7 @@ def test_copies_of_a_large_node_become_rarer_as_the_run_goes_on(monkeypatch):
 
     copied, copy = [], Node.copy
     monkeypatch.setattr(in_place, "UNDO_STEPS_MAX", 1)
-    monkeypatch.setattr(in_place, "CALM_STEPS", 1)
+    monkeypatch.setattr(in_place, "SIZE_CHECK_STEPS", 1)
     monkeypatch.setattr(Node, "copy", lambda node: copied.append(node) or copy(node))
     steps, node, counts = in_place.InPlaceSteps(), Large("n1"), []
     for _ in range(2_000):

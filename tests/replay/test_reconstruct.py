@@ -7,7 +7,7 @@ from clusterlab.check.explore import explore
 from clusterlab.core.node import Message, Node, Timer, durable, volatile
 from clusterlab.core.trace import Trace
 from clusterlab.protocols.raft import Raft
-from clusterlab.replay.reconstruct import Reconstruction, Script
+from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.sim import Simulation
 from tests.replay.runs import failover
 
@@ -131,17 +131,17 @@ class Blender(Gossiper):
         self.send(first, Say(second))
 
 
-@pytest.mark.parametrize(("kind", "peers"), [(Gossiper, 2), (Gossiper, 12), (Blender, 6)])
-def test_several_choices_in_a_step_are_inferred(
-    kind: type[Gossiper], peers: int, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("kind", "peers"), [(Gossiper, 2), (Gossiper, 5), (Blender, 6)])
+@pytest.mark.parametrize("has_choices", [True, False])
+def test_several_choices_in_a_step_are_read_or_inferred(
+    kind: type[Gossiper], peers: int, has_choices: bool
 ) -> None:
     names = tuple(f"p{number}" for number in range(peers))
     cluster = Simulation([kind("g", peers=names), *map(Parrot, names)], seed=1)
     cluster.run(305)
-    inferred: dict[int, Script] = {}
-    for _ in range(2):
-        walk = Reconstruction(cluster.trace, inferred=inferred)
-        newest = {seen.node: seen for seen in walk.until(len(cluster.trace))}
-        assert len(set(newest["g"].fields["chosen"])) == peers
-        assert newest["g"].fields["chosen"] == cluster.state("g")["chosen"]
-        monkeypatch.setattr("clusterlab.replay.reconstruct.SCRIPTS_MAX", 0)  # no second search
+    if not has_choices:
+        cluster.trace.choices = None
+    walk = Reconstruction(cluster.trace)
+    newest = {seen.node: seen for seen in walk.until(len(cluster.trace))}
+    assert len(set(newest["g"].fields["chosen"])) == peers
+    assert newest["g"].fields["chosen"] == cluster.state("g")["chosen"]

@@ -64,7 +64,7 @@ RUN = faulty_run()
 
 
 def changed(trace: Trace, seq: int, **data: Any) -> Trace:
-    """A copy of the trace with other data in one event."""
+    """A copy of the trace with other data in one event, and without its choices."""
     copy = Trace(**trace.meta)
     copy.events = list(trace.events)
     event = copy.events[seq]
@@ -242,6 +242,7 @@ class Dice(Node):
 def test_choices_are_inferred_from_later_outputs() -> None:
     sim = Simulation([Dice("d1")], seed=3)
     sim.run(400)
+    sim.trace.choices = None  # as in a file of format 1
     found = replay(sim.trace, [Dice("d1")])
     assert not found.disagreements, str(found)
     assert found.steps["d1"] > 20

@@ -60,7 +60,7 @@ def small_batches(monkeypatch):
         "views.loading.BATCH_EVENTS": 300,
         "views.loading.BATCH_MIN_S": 0,
         "views.loading.BATCH_MAX_S": 0,
-        "replay.in_place.CALM_STEPS": 8,
+        "replay.in_place.SIZE_CHECK_STEPS": 8,
         "replay.checkpoints.SPACING": 20,
         "replay.checkpoints.CHECKPOINTS_MAX": 16,
     }.items():

@@ -18,7 +18,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer
 from clusterlab.core.trace import Trace, check_status
 from clusterlab.sim.event_queue import Scheduled
-from clusterlab.sim.host import Channel, Host
+from clusterlab.sim.host import Channel, Host, record_choice
 from clusterlab.sim.observer import Observer
 from clusterlab.sim.world import World
 
@@ -53,6 +53,22 @@ class _Midpoint(Random):
     @override
     def random(self) -> float:
         return 0.5
+
+
+class _RecordedEnv(CheckerEnv):
+    """Makes the choices of a move, and records them."""
+
+    __slots__ = ("_trace",)
+
+    def __init__(self, trace: Trace, move: Move, clock: BoundedClock, now_ms: int) -> None:
+        super().__init__(move.node, clock, now_ms, move.choices)
+        self._trace = trace
+
+    @override
+    def choose[T](self, options: Sequence[T]) -> T:
+        index = super().choose(range(len(options)))
+        record_choice(self._trace, index)
+        return options[index]
 
 
 class ScriptedRun(Observer):
@@ -106,7 +122,7 @@ class ScriptedRun(Observer):
             self.world.trace.append(self.world.now_ms, None, fault.kind, fault.data())
         else:
             host, clock_ms = self.world.hosts[move.node], self._ticks * self._clock.tick_ms
-            host.env = CheckerEnv(host.id, self._clock, clock_ms, move.choices)
+            host.env = _RecordedEnv(self.world.trace, move, self._clock, clock_ms)
             self.world.scripted_clock_ms = None if self._clock.ticks is None else clock_ms
             with suppress(NodeError):  # the error is recorded in the trace
                 self._run_node_move(move, host)
@@ -144,21 +160,18 @@ class ScriptedRun(Observer):
 
     def finished_trace(self) -> Trace:
         """Return the trace, filling in the message and timer delays, which are now known."""
-        trace = Trace(**self.world.trace.meta)
-        trace.nodes = self.world.trace.nodes
-        events = self.world.trace.events
+        trace = self.world.trace.prefix(len(self.world.trace))
+        events = trace.events
         end_times_ms = {
             event.cause: event.at_ms
             for event in events
             if event.kind in ("deliver", "drop", "fire") and event.cause is not None
         }
         for seq, event in enumerate(events):
-            completed = event
             if event.kind == "send" and event.data["dst"] != WORLD:
                 delay_ms = end_times_ms.get(seq, self.world.now_ms + MOVE_MS) - event.at_ms
-                completed = event._replace(data={**event.data, "delay_ms": delay_ms})
+                events[seq] = event._replace(data={**event.data, "delay_ms": delay_ms})
             elif event.kind == "set_timer" and seq in end_times_ms:
                 after_ms = end_times_ms[seq] - event.at_ms
-                completed = event._replace(data={**event.data, "after_ms": after_ms})
-            trace.events.append(completed)
+                events[seq] = event._replace(data={**event.data, "after_ms": after_ms})
         return trace

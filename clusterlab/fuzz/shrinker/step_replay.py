@@ -460,9 +460,4 @@ def trace_of_steps(
     ]
     script = ScriptedRun(nodes, BoundedClock(1, 1) if clock else BoundedClock())
     with_drops = [move for step in steps for move in (*step.drops, step.move)]
-    trace = script.run_moves(starts, with_drops, clocks_ms)
-    moves = [*starts, *(step.move for step in steps if step.move.kind not in ("kill", "corrupt"))]
-    events = trace.of("start", "deliver", "fire")
-    if len(events) == len(moves):
-        trace.choices = {e.seq: m.choices for e, m in zip(events, moves, strict=True) if m.choices}
-    return trace
+    return script.run_moves(starts, with_drops, clocks_ms)

@@ -35,7 +35,6 @@ from clusterlab.exercises.running.loop_limit import own_functions, with_loop_lim
 from clusterlab.exercises.searches import FuzzCheck
 from clusterlab.exercises.source.stubs import is_empty
 from clusterlab.notebook.playing.rehearsal import ALARM, Rehearsal, Scene, Step, steps_of
-from clusterlab.replay.replay import replay
 
 MOVES_MIN, MOVES_MAX = 3, 6
 """How many moves a puzzle leaves to the player, unless the whole run is shorter."""
@@ -222,9 +221,8 @@ def _scenes(
     if len(nodes) < len(names) or len(steps) > STEPS_MAX or any(n not in nodes for n in servers):
         return
     choices: dict[NodeId | None, list[int]] = defaultdict(list)
-    with suppress(ClusterlabError):
-        for seq, picked in sorted(replay(trace, nodes).choices.items()):
-            choices[trace[seq].node] += picked
+    for seq, picked in (trace.choices or {}).items():
+        choices[trace[seq].node] += picked
     keys = (key.partition(", ") for key in damage(exercise.name))
     alarms = [words for name, _, words in keys if name == ALARM]
     for goal in _goals(exercise, model):

@@ -32,7 +32,7 @@ class HandRun:
         servers = [node for node in nodes if node not in self._clients]
         if not servers:
             servers, self._clients = self._clients, []
-        self.world = World(servers, seed=seed, network=network, keep_choices=True, start=False)
+        self.world = World(servers, seed=seed, network=network, start=False)
         self.cluster = simulation_around(self.world, lambda name, to: Client(name, servers=to))
         self.monitor: PropertyMonitor | None = None
         self.violation: Violation | None = None

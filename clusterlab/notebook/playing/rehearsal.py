@@ -26,7 +26,7 @@ from clusterlab.exercises.exercise import Answer
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.notebook.playing.network_game import ManualRun, Move, Pending
 from clusterlab.replay.choices import ScriptEnv
-from clusterlab.sim.host import Host
+from clusterlab.sim.host import Host, record_choice
 from clusterlab.sim.recording import STEPS
 from clusterlab.sim.world import World
 
@@ -134,10 +134,10 @@ class _SceneEnv(ScriptEnv):
         return int(self._world.now_ms) if clock_ms is None else clock_ms
 
     def choose[T](self, options: Sequence[T]) -> T:
-        """Pick the next option of the script."""
-        index = self.script[len(self.options)] if len(self.options) < len(self.script) else 0
-        self.options.append(len(options))
-        return options[index % len(options)]
+        """Pick the next option of the script, and record it."""
+        index = super().choose(range(len(options)))
+        record_choice(self._world.trace, index)
+        return options[index]
 
 
 def _start_run(scene: Scene, model: Model) -> ManualRun:
@@ -148,7 +148,6 @@ def _start_run(scene: Scene, model: Model) -> ManualRun:
     run.do_moves_take_time = not model.bounds.ticks
     world = run.world
     world.scripted_clock_ms = None if model.bounds.ticks is None else 0
-    world.trace.choices = None  # a replay works them out
     world.create_env = partial(_SceneEnv, scene)
     for host in world.hosts.values():
         host.env = world.create_env(world, host)

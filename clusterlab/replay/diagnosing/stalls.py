@@ -302,7 +302,4 @@ def _during_flood(steps: Sequence[AnyEvent]) -> AnyEvent:
 
 
 def _until(trace: Trace, event: AnyEvent) -> tuple[Trace, float]:
-    short = Trace(**trace.meta)
-    short.events, short.nodes = trace.events[: event.seq], trace.nodes
-    short.choices = trace.choices
-    return short, event.at_ms
+    return trace.prefix(event.seq), event.at_ms

@@ -2,23 +2,23 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from itertools import islice, starmap, takewhile
 from typing import Any
 
 from clusterlab.core.errors import NodeError
-from clusterlab.core.node import CancelTimer, Node, NodeId, Step, step
+from clusterlab.core.node import CancelTimer, Node, NodeId, Step
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.agreement import OUTPUTS, STEPS, effect_matches
 from clusterlab.replay.checkpoints import Checkpoints
-from clusterlab.replay.choices import ScriptEnv, clock_at, each_choice_sequence
+from clusterlab.replay.choices import clock_at
 from clusterlab.replay.explaining.probe import Aspect, read
-from clusterlab.replay.reconstruct import LOOKAHEAD_EVENTS, NodeTracker, Reconstruction
+from clusterlab.replay.reconstruct import NodeTracker, Reconstruction
 from clusterlab.replay.steps import RecordedStep
 
-CHOICES_MAX = 500
-"""The most combinations of random choices to try for one step."""
+LOOKAHEAD_EVENTS = 400
+"""How many events to search for the outputs of a step."""
 WINDOW = 5_000
 """The most events to search for messages that went missing."""
 RECENT_EVENTS = 500
@@ -141,19 +141,13 @@ class StepHistory:
         return None
 
     def verified(self, recorded: RecordedStep) -> RecordedStep:
-        """Give a step the random choices with which it does exactly what the trace recorded."""
+        """Return a step with its outputs, if running it again gives what the trace recorded."""
         recorded.outputs = self.outputs(recorded.event)
-        assert recorded.input is not None
-        recorded.choices = (self.trace.choices or {}).get(recorded.event.seq, ())
-        if recorded.choices or recorded.has_output("error"):  # which may be an endless loop
+        if recorded.has_output("error"):  # which may be an endless loop
             return recorded
-        make = partial(ScriptEnv, recorded.now_ms, jumped_ms=recorded.jumped_ms)
-        runs = each_choice_sequence(make, partial(step, recorded.before, recorded.input))
         with suppress(NodeError):
-            for choices, result in islice(runs, CHOICES_MAX):
-                if _matches(result, recorded):
-                    recorded.choices = choices
-                    return recorded
+            if _matches(recorded.run(), recorded):
+                return recorded
         raise self._not_repeatable(recorded.node)
 
     def _not_repeatable(self, node: NodeId | None) -> Undetermined:
@@ -172,6 +166,7 @@ def step_at(event: AnyEvent, before: Node, tracker: NodeTracker) -> RecordedStep
     """Return the step that a reconstruction has just taken."""
     recorded = RecordedStep(event.seq, event, before, tracker.node or before)
     recorded.now_ms, recorded.jumped_ms = clock_at(event, tracker.clock), tracker.jumped_ms
+    recorded.choices = tracker.choices
     return recorded
 
 
