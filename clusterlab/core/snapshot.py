@@ -62,7 +62,7 @@ class ClusterSnapshot:
     """The nodes whose `on_start` is about to run. A simulation never stops at such a moment."""
     events: Sequence[AnyEvent] = ()
     """The events so far, which become the beginning of the new trace."""
-    choices: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    choices: Mapping[int, list[int]] = field(default_factory=dict)
     """What `choose` returned in those events, as in `Trace.choices`."""
     meta: Mapping[str, Any] = field(default_factory=dict)
     initial_nodes: Sequence[Node] = ()

@@ -76,7 +76,7 @@ FAULT_KINDS = frozenset(FAULT_CLASSES)
 
 _HEAD_CHARS = 65_536
 
-Choices: TypeAlias = dict[int, tuple[int, ...]]
+Choices: TypeAlias = dict[int, list[int]]
 """For each step that called `choose`, by its `seq`, the index of the option that each call got."""
 
 Delivery: TypeAlias = tuple[int, NodeId, NodeId | None, Any, int | None]
@@ -152,7 +152,7 @@ class Trace:
         :meta private:
         """
         assert self.choices is not None
-        self.choices[step] = (*self.choices.get(step, ()), index)
+        self.choices.setdefault(step, []).append(index)
 
     def choices_before(self, count: int) -> Choices:
         """Return a copy of the choices that the steps among the first `count` events made.
@@ -466,7 +466,7 @@ class Trace:
                     continue
                 record = upgrade.event(record)
                 if trace.choices is not None and "choices" in record:
-                    trace.choices[len(trace)] = tuple(map(operator.index, record.pop("choices")))
+                    trace.choices[len(trace)] = list(map(operator.index, record.pop("choices")))
                 trace.events.append(_decode_event(record, len(trace), classes, origins))
             except RecursionError:
                 raise TraceError(

@@ -200,7 +200,7 @@ class NodeReplay:
         attempt = self._attempt_in_place(event, self._env(begin, script), recorded)
         attempt = attempt or self._attempt(self.node, event, recorded, self._env(begin, script))
         if script and attempt.matches:
-            self.choices[begin.seq] = script
+            self.choices[begin.seq] = list(script)
         return attempt
 
     def _env(self, begin: AnyEvent, script: Sequence[int]) -> ScriptEnv:

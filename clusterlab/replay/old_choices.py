@@ -45,7 +45,7 @@ def replay_inferring(
         disagreement = search.run(checkpoint)
         if disagreement is None or not search.has_dropped_candidates:
             break
-    search.choices = dict(search.candidates[0].chosen())
+    search.choices = {seq: list(script) for seq, script in search.candidates[0].chosen()}
     return search, disagreement
 
 

@@ -233,7 +233,7 @@ class Reconstruction:
         if tracker.node is None or tracker.is_crashed or tracker.diverged:
             return False
         choices = self._inferred.get(event.node, self.trace.choices) or {}
-        tracker.choices = choices.get(event.seq, ())
+        tracker.choices = tuple(choices.get(event.seq, ()))
         after = self.trace.events[event.seq + 1 : event.seq + 2]
         if after and after[0].kind == "error" and after[0].cause == event.seq:
             return True  # The step failed. It may have been aborted in an infinite loop.

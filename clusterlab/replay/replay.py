@@ -159,6 +159,6 @@ def replay_from(
         result.nodes[node.id] = replayed.node.copy()
         result.disks[node.id] = replayed.host.disk
         result.timers[node.id] = frozenset(replayed.pending)
-        result.choices.update(replayed.choices)
+        result.choices |= {seq: tuple(script) for seq, script in replayed.choices.items()}
     result.disagreements.sort(key=lambda item: item.event.seq)
     return result

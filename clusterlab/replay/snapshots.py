@@ -39,6 +39,9 @@ def snapshot_after(
     replayed = replay_from(recorded, [initial[name] for name in started], checkpoints or {})
     if replayed.disagreements:
         raise ScenarioError(str(replayed.disagreements[0]))
+    choices = recorded.choices
+    if choices is None:  # the replay has inferred them
+        choices = {seq: list(script) for seq, script in replayed.choices.items()}
     waiting = {name: initial[name] for name in servers if name not in started}
     is_scripted = bool(trace.meta.get("by_hand"))
     reader = _TraceReader(past, is_live=trace.meta.get("engine") == "live")
@@ -64,7 +67,7 @@ def snapshot_after(
         statuses=reader.statuses,
         unstarted=frozenset(reader.restarting | waiting.keys()),
         events=past,
-        choices=replayed.choices if recorded.choices is None else recorded.choices,
+        choices=choices,
         meta={"by_hand": True} if is_scripted else {},
         initial_nodes=[node.copy() for node in nodes],
     )

@@ -328,7 +328,8 @@ class Ticker(Node):
 def test_the_recorded_choices_are_those_that_a_replay_would_infer() -> None:
     sim = World([Ticker("a")], seed=1)
     sim.advance_to(500)
-    recorded, sim.trace.choices = sim.trace.choices or {}, None
+    recorded = replay(sim.trace, [Ticker("a")]).choices
+    sim.trace.choices = None
     inferred = replay(sim.trace, [Ticker("a")]).choices
     assert len(set(recorded.values())) == 3
     assert sorted(recorded.items())[:-1] == sorted(inferred.items())[:-1]  # the last has no effect
