@@ -4,6 +4,7 @@
 the `real` and `cassandra` extras. Pass experiment names to record only those experiments.
 """
 
+import argparse
 import gzip
 import json
 import sys
@@ -135,13 +136,17 @@ def _version(name: str, system: str) -> str:
     return version(server)
 
 
-def main(names: list[str]) -> int:
+def main(words: list[str]) -> int:
     """Record the named experiments, or all experiments if none are named.
 
     Failed runs aren't saved. Return the number of failed runs.
     """
+    experiments = dict(_experiments())
+    parser = argparse.ArgumentParser(prog="record-lab-20", description=__doc__)
+    parser.add_argument("names", nargs="*", choices=experiments, metavar="NAME", help="%(choices)s")
+    names = parser.parse_args(words).names
     failed = 0
-    for name, experiment in _experiments():
+    for name, experiment in experiments.items():
         if names and name not in names:
             continue
         outcome, output = _run(experiment)
