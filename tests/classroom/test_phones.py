@@ -113,8 +113,10 @@ def test_many_phones_tap_at_once_and_each_keeps_its_status(give):
         phone.get_by_text("Hide the cluster").click()
     for sign in ("Paused", "", "Paused"):
         advices = [TAP, *["Press “Attack the cluster”."] * (PHONES - 1)]
-        said = zip(left, advices, strict=True)
-        expect_status(phones, [f"{sign}You have {n} faults left. {advice}" for n, advice in said])
+        statuses = zip(left, advices, strict=True)
+        expect_status(
+            phones, [f"{sign}You have {n} faults left. {advice}" for n, advice in statuses]
+        )
         desk.keyboard.press("Space")
     phones[0].wait_for_function("!document.querySelector('.cl-room-view').clusterView.isInPast")
 

@@ -15,12 +15,12 @@ import re
 import sys
 from base64 import b64encode
 from collections.abc import Iterator, Mapping, Sequence
-from html import escape
 from pathlib import Path
 from typing import Any
 
 from clusterlab._authoring import glossary, interview_answers
 from clusterlab._authoring.release import MAP_CELL, as_text, cell_text, release
+from clusterlab.core.display.markup import html
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import exercises_in, solution_methods
 from clusterlab.exercises.courses import BUILT_IN
@@ -46,7 +46,7 @@ def _embed_figures(markdown: str, folder: Path, texts: Mapping[Path, str]) -> st
         if (path := folder / link[2]) not in texts:
             raise ScenarioError(f"The figure {path} doesn't exist. Add it, or correct the link.")
         url = f"data:image/svg+xml;base64,{b64encode(texts[path].encode()).decode()}"
-        return f'<p><img alt="{escape(link[1])}"\nsrc="{url}"></p>'
+        return html(t'<p><img alt="{link[1]}"\nsrc="{url}"></p>')
 
     return re.sub(r"!\[(.*?)\]\((figures/[^)]+\.svg)\)", image, markdown)
 
