@@ -36,6 +36,7 @@ OTHER_PLACES = {
     "tools/recordings": "tests/course/",
     "tools/sample_class.py": "tests/classroom/",
     "tools/screenshots/game.py": "tests/game/",
+    "tools/traffic_page.py": "tests/views/",
     "tools/website": "tests/website/",
     "tools/wording.py": "tests/test_wording.py",
     "website": "tests/website/",

@@ -11,7 +11,7 @@ from clusterlab.protocols.load_balancing import POLICIES
 from clusterlab.views.traffic.samples import Sample
 from clusterlab.views.traffic.widget import ArchitectureView
 from tests.views.test_accessibility import serious_violations
-from tests.views.test_traffic import open_view
+from tools.traffic_page import open_view
 
 PROGRESS_OF_A_MESSAGE = """() => {
   const flow = new view.flow.constructor(view.flow.design, 0);

@@ -1,7 +1,5 @@
 """`watch_traffic`: following requests, changing a running service, and the view in a browser."""
 
-import json
-from collections import Counter
 from itertools import pairwise
 
 import pytest
@@ -34,12 +32,11 @@ from clusterlab.protocols.load_balancing import (
 )
 from clusterlab.protocols.systems import Autoscaler
 from clusterlab.sim import Simulation
-from clusterlab.views.page import script
 from clusterlab.views.traffic.samples import Sample
-from clusterlab.views.traffic.widget import TrafficView
 from tests.labs.chosen_cells import run_cells
 from tests.views.test_accessibility import serious_violations
 from tools.browser import wait_for_frames
+from tools.traffic_page import open_view
 
 
 def shop(requests_per_s=60, policy="round robin", servers=2):
@@ -276,39 +273,6 @@ def test_the_static_fallback_shows_traffic_without_advancing_the_run(displayed):
 
 
 # --- in a browser ---
-
-PAGE = '<html lang="en"><title>Test</title><main><div id="view"></div><p style="height:3000px">'
-RENDER = """async (source) => {
-  const module = await import(URL.createObjectURL(new Blob([source], { type: "text/javascript" })));
-  const listeners = new Set();
-  const send = async (content) => {
-    for (const reply of JSON.parse(await kernel(content))) listeners.forEach((call) => call(reply));
-  };
-  const model = { on: (_, call) => listeners.add(call), off() {}, get() {}, send };
-  module.default.render({ model, el: document.getElementById("view") });
-  window.view = document.querySelector(".cl-traffic").trafficView;
-}"""
-
-
-def open_view(chromium, run, view=TrafficView, **options):
-    """Show a run in a page. Return the page, a count of its messages by kind, and its errors."""
-    widget, replies, asked, errors = view(run), [], Counter(), []
-    widget.send = replies.append
-
-    def kernel(content):
-        asked[content["do"]] += 1
-        replies.clear()
-        widget.receive(content)
-        return json.dumps(replies)
-
-    page = chromium.new_page(viewport={"width": 1056, "height": 700}, **options)
-    page.on("pageerror", lambda error: errors.append(str(error)))
-    page.expose_function("kernel", kernel)
-    page.set_content(PAGE)
-    page.add_style_tag(content=widget._css)
-    page.evaluate(RENDER, script("traffic_view"))
-    page.wait_for_selector(".cl-flow, .cl-telemetry, .cl-fleet")
-    return page, asked, errors
 
 
 @pytest.mark.extra(except_for=["dark-reduce"])

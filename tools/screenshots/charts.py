@@ -22,9 +22,9 @@ from clusterlab.protocols import load_balancing
 from clusterlab.views.charts.chart import MIME
 from clusterlab.views.scorecard.widget import CardView
 from clusterlab.views.traffic.widget import ArchitectureView, TrafficView
-from tests.views.test_traffic import open_view
 from tools.browser import browser
 from tools.screenshots.state import FOLDER
+from tools.traffic_page import open_view
 
 PAGE = '<body style="font: 14px sans-serif; --jp-content-font-color1: #111"><div id="figure"></div>'
 RENDER = """async ([script, state]) => {
