@@ -27,5 +27,8 @@ class Observer:
     ) -> None:
         """A step has ended without an error. `effects` are those that were performed."""
 
+    def after_loss(self) -> None:
+        """A message has been dropped on arrival, because its receiver or its link was down."""
+
     def after_fault(self, fault: Fault) -> None:
-        """A fault of a node or a link has taken effect between two steps."""
+        """A fault has taken effect between two steps."""

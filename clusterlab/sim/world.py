@@ -270,6 +270,8 @@ class World:
                     host.calls.clear()
                 else:
                     self._log_drop(host.id, channel.src, msg, reason, cause)
+                    for observer in self.observers:
+                        observer.after_loss()
                 return
         if self.is_recording:
             self._deliver(host, channel.src, msg, cause)
@@ -548,8 +550,6 @@ class World:
 
     def apply_one(self, fault: Fault) -> bool:
         """Like `apply`, but leave the parts of a `CompoundFault` to the caller."""
-        if isinstance(fault, faults.MessageFault):
-            return apply_message_fault(fault, self.queue, self.trace, self.now_ms)
         host = self.hosts.get(fault.affected_node or "")
         if host is not None:
             if not faults.has_effect(fault, self.health(host.id)):
@@ -559,13 +559,10 @@ class World:
             if isinstance(fault, faults.Kill) and fault.effects is not None:
                 host.crash_after = fault.effects  # recorded when the node crashes
                 return True
-        seq = self.trace.append(self.now_ms, fault.affected_node, fault.kind, fault.data())
-        self.links.apply(fault)
-        if host is not None:
-            self._apply_to_host(host, fault, seq)
-        elif isinstance(fault, faults.Heal):
-            for held in list(self.queue.held):
-                self.queue.release(held, self.now_ms)
+        if not isinstance(fault, faults.MessageFault):
+            self._apply_to_cluster(fault, host)
+        elif not apply_message_fault(fault, self.queue, self.trace, self.now_ms):
+            return False
         for observer in self.observers:
             observer.after_fault(fault)
         return True
@@ -574,6 +571,15 @@ class World:
         """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""
         for host in self.hosts.values():
             host.crash_after = None
+
+    def _apply_to_cluster(self, fault: Fault, host: Host | None) -> None:
+        seq = self.trace.append(self.now_ms, fault.affected_node, fault.kind, fault.data())
+        self.links.apply(fault)
+        if host is not None:
+            self._apply_to_host(host, fault, seq)
+        elif isinstance(fault, faults.Heal):
+            for held in list(self.queue.held):
+                self.queue.release(held, self.now_ms)
 
     def _apply_to_host(self, host: Host, fault: Fault, seq: int) -> None:
         match fault:

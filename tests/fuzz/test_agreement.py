@@ -24,10 +24,10 @@ from clusterlab import (
     durable,
     explore,
 )
-from clusterlab.core.faults import DuplicateMessage, Kill, Link, Pause
+from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.model_checking import check_models
-from clusterlab.fuzz.monitor import PropertyMonitor
+from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.sim.world import World
 
 BANKS = range(24)
@@ -228,3 +228,24 @@ def test_a_duplicated_message_counts_once_as_in_the_model_checker():
     assert len(world.in_flight()) == 4
     PropertyMonitor(world, [always("Counted", lambda s: counts.add(len(s.messages)) or True)])
     assert counts == {2}
+
+
+@pytest.mark.parametrize("loss", ["crashed receiver", "partition", "drop"])
+def test_a_property_is_checked_at_the_moment_at_which_a_message_is_lost(loss):
+    world = World(Raft.group(2))
+    world.take(world.pending()[0])
+    (message,) = world.in_flight()
+    PropertyMonitor(world, [always("InFlight", lambda state: len(state.messages) == 1)])
+    faults = {
+        "crashed receiver": Kill(message.dst),
+        "partition": Isolate(message.dst),
+        "drop": DropMessage(message.seq),
+    }
+
+    def lose_it():
+        world.apply(faults[loss])
+        world.advance_to(message.due_ms)
+
+    with pytest.raises(ViolationError):
+        lose_it()
+    assert world.trace[-1].kind == "drop"

@@ -108,8 +108,6 @@ class ManualRun(HandRun):
         if action in MESSAGE_FAULTS:
             assert entry.cause is not None
             world.apply((DropMessage if action == "drop" else DuplicateMessage)(entry.cause))
-            if self.monitor is not None:  # no node took a step, but the goal may count messages
-                self.monitor.start_liveness_checks()
             return
         if action == "fire" and self.do_moves_take_time:  # a timer may be late, but never early
             world.now_ms = max(world.now_ms, entry.due_ms)
