@@ -130,7 +130,9 @@ class OwnPuzzle(NetworkGame):
     def _replay(self, moves: list[Move]) -> None:
         with _guarded():
             self.run = self.attack.rehearse(self.answer)
-        self._sim, self.moves, self.violation, self.reached = self.run.sim, [], None, False
+        self._run = self.run.run
+        self._sim = self._run.cluster
+        self.moves, self.violation, self.reached = [], None, False
         self.trace.setup_end = len(self.trace)
         self.finding, self.hint, self.outcome, self._loss = Finding(), "", "", ""
         self.description = self._aim(self.attack.goal)

@@ -23,17 +23,11 @@ from typing import Any
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.naming.lookup import check_name
-from clusterlab.core.node import (
-    Node,
-    NodeId,
-    Timer,
-)
+from clusterlab.core.node import Node, NodeId, Timer
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.snapshot import NodeCheckpoint
 from clusterlab.core.trace import Trace
-from clusterlab.replay.agreement import (
-    TraceIndex,
-)
+from clusterlab.replay.agreement import TraceIndex
 from clusterlab.replay.node_replay import Disagreement, NodeReplay
 from clusterlab.replay.old_choices import replay_inferring
 from clusterlab.replay.old_versions import as_recorded
