@@ -292,7 +292,8 @@ def full_report(model: Model, seed: int, diagnosis: Diagnosis) -> Iterator[str]:
     else:
         nodes = runner_for(model).nodes(seed)
         steps = recorded_steps(diagnosis.trace, nodes)
-        yield from walkthrough(steps, nodes, diagnosis.clues, len(steps))
+        losses = diagnosis.trace.of("drop")
+        yield from walkthrough(steps, nodes, diagnosis.clues, len(steps), losses=losses)
     yield f"\n{replace(diagnosis, body=diagnosis.full_body or diagnosis.body)}"
 
 

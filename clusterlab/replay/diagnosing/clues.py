@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 
 from clusterlab.core.errors import NodeError, what_went_wrong
 from clusterlab.core.faults import Restart
-from clusterlab.core.node import Node, Send
+from clusterlab.core.node import Send, Step
 from clusterlab.core.replica import EPOCH_FIELD_NAMES
 from clusterlab.core.trace_events import fault_of
 from clusterlab.core.values import copy_value
 from clusterlab.replay.changes import abbreviate, fields_of
 from clusterlab.replay.replicas import epoch_text
 from clusterlab.replay.source_lines import is_framework_field
-from clusterlab.replay.steps import RecordedStep, lost_fields
+from clusterlab.replay.steps import RecordedStep, changed_fields, lost_fields
 
 LOOKAHEAD = 40
 """The number of a node's steps after a restart in which to look for the effect of a lost field."""
@@ -111,26 +111,29 @@ def _lost(restart: RecordedStep) -> list[str]:
 
 
 def forgetting(restart: RecordedStep, name: str, step: RecordedStep) -> Clue | None:
-    """Rerun a step with the value that a field had before a crash, and compare the messages."""
+    """Rerun a step with the value that a field had before a crash, and compare the results."""
     if step.input is None:
         return None
     value, node = getattr(restart.previous, name), step.before.copy()
     vars(node)[name] = copy_value(value)
     with suppress(NodeError):
-        actual, alternative = _sends(step, step.before), _sends(step, node)
-        differences = [("not have sent", send) for send in actual if send not in alternative]
-        differences += [("have sent", send) for send in alternative if send not in actual]
-        for verb, send in differences:
+        for difference in _differences(step.run(), step.run(node), name):
             reason = (
                 f"{step.node} loses {name} = {abbreviate(value, exact=True)}. With that value, it "
-                f"would {verb} {abbreviate(send.msg, exact=True)} in step {step.number}"
+                f"would {difference} in step {step.number}"
             )
             return Clue(restart, reason, False, frozenset([name]), name)
     return None
 
 
-def _sends(step: RecordedStep, node: Node) -> list[Send]:
-    return [effect for effect in step.run(node).effects if isinstance(effect, Send)]
+def _differences(actual: Step, alternative: Step, forgotten: str) -> Iterator[str]:
+    """Say what a step would have sent or saved differently."""
+    sent, other = ([e for e in run.effects if isinstance(e, Send)] for run in (actual, alternative))
+    yield from (f"not have sent {abbreviate(s.msg, exact=True)}" for s in sent if s not in other)
+    yield from (f"have sent {abbreviate(s.msg, exact=True)}" for s in other if s not in sent)
+    for name in changed_fields(actual.node, alternative.node):
+        if name != forgotten and name in actual.node._durable:
+            yield f"have had {name} = {abbreviate(getattr(alternative.node, name), exact=True)}"
 
 
 def wrong_reply(steps: Sequence[RecordedStep], return_seq: int) -> Iterator[Clue]:

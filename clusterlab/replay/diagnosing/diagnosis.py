@@ -144,6 +144,7 @@ def diagnose_trace(
     title: str = "Counterexample",
     is_consensus: bool = False,
     evidence: Callable[[Sequence[RecordedStep]], tuple[list[Clue], list[str]]] | None = None,
+    shows_losses: bool = False,
 ) -> Diagnosis:
     """Explain a run that ends in a safety violation. The shorter the run, the better the report.
 
@@ -154,6 +155,7 @@ def diagnose_trace(
         title: The heading of the list of steps.
         is_consensus: Whether the nodes must wait for majorities, and keep their logs on disk.
         evidence: A function that returns the caller's own clues, and lines to show above the run.
+        shows_losses: Whether the violation depends on lost messages, which the steps then include.
     """
     steps = recorded_steps(trace, nodes)
     own, preface = evidence(steps) if evidence else ([], [])
@@ -166,13 +168,17 @@ def diagnose_trace(
     others = sorted(kinds.values(), key=lambda s: (not s.writes_to_disk, not s.changed, -s.number))
     others = [step for step in others if brief_changes(step) or step.message is not None]
     restarts = [step for step in steps if step.event.kind == "restart"]
-    clues += own or [*map(_last_step, steps[-1:]), *_earlier_decisions(steps)[-1:]]
+    losses = trace.of("drop") if shows_losses else []
+    if losses and steps and losses[-1].seq > steps[-1].event.seq:
+        clues += own  # the violation follows the loss, and not the last step
+    else:
+        clues += own or [*map(_last_step, steps[-1:]), *_earlier_decisions(steps)[-1:]]
     clues += map(Clue, [*restarts[-1:], *others])
     suspect, code = _code(clues, min(CODE_LINES, BODY_LINES - OUTLINE_LINES_MIN - len(preface) - 5))
     shown = {clue.step.number: clue for clue in code}
     room = BODY_LINES - len(preface) - sum(map(len, code.values())) - 5
-    run = [f"{title}:", *outline(steps, nodes, shown, room)]
-    whole = [*preface, f"{title}:", *walkthrough(steps, nodes, shown)]
+    run = [f"{title}:", *outline(steps, nodes, shown, room, losses=losses[-FAULTS_MAX:])]
+    whole = [*preface, f"{title}:", *walkthrough(steps, nodes, shown, losses=losses)]
     found = _diagnosis(summary, trace, steps, suspect, code, (preface, run), whole)
     return replace(found, preface=preface)
 

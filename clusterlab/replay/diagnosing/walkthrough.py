@@ -11,7 +11,7 @@ from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import DropMessage, Kill
 from clusterlab.core.node import WORLD, Node, NodeId, Send
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import fault_of
+from clusterlab.core.trace_events import AnyEvent, fault_of
 from clusterlab.replay.changes import abbreviate, describe_difference
 from clusterlab.replay.replicas import LogDiagrams
 from clusterlab.replay.source_lines import (
@@ -36,12 +36,22 @@ def walkthrough(
     nodes: Sequence[Node],
     key_steps: Collection[int],
     steps_max: int = WHOLE_STEPS_MAX,
+    *,
+    losses: Sequence[AnyEvent] = (),
 ) -> Iterator[str]:
-    """Describe the steps, and draw the logs after the first of the `key_steps` and at the end."""
+    """Describe the steps, and draw the logs after the first of the `key_steps` and at the end.
+
+    The `losses` are the "drop" events to show among the steps.
+    """
     diagrams, latest = LogDiagrams(), dict[NodeId, RecordedStep]()
     delivered = {(step.origin, step.node, step.message) for step in steps}
+    senders = {event.seq: step for step in steps for event in step.outputs} if losses else {}
+    delivered |= {(senders.get(loss.cause or -1), loss.node, loss.data["msg"]) for loss in losses}
     shown = set(landmarks(steps, key_steps, steps_max))
-    for step in steps:
+    for step in _in_order(steps, losses):
+        if not isinstance(step, RecordedStep):
+            yield _loss_title(step, CHANGE_MAX)
+            continue
         latest[step.node] = step
         if step in shown:
             yield _title(step, CHANGE_MAX)
@@ -49,21 +59,29 @@ def walkthrough(
             if step.number in list(key_steps)[:1] or step is steps[-1]:
                 title = f"Logs after step {step.number}:"
                 yield from log_diagram(diagrams, nodes, latest.values(), title)
-    if not shown:
+    if not shown and not losses:
         yield "The violation occurs as the nodes start."
     yield from diagrams.legend()
 
 
 def outline(
-    steps: Sequence[RecordedStep], nodes: Sequence[Node], key_steps: Collection[int], lines_max: int
+    steps: Sequence[RecordedStep],
+    nodes: Sequence[Node],
+    key_steps: Collection[int],
+    lines_max: int,
+    *,
+    losses: Sequence[AnyEvent] = (),
 ) -> Iterator[str]:
     """Describe the main steps in one line each, and draw the final logs if there is room."""
     logs = log_diagram(LogDiagrams(), nodes, {s.node: s for s in steps}.values(), LOGS_TITLE)
     logs = logs if len(logs) <= lines_max / 2 else []
     count = sum(step.number > 0 for step in steps)
-    room = lines_max - len(logs)
+    room = lines_max - len(logs) - len(losses)
     shown = landmarks(steps, key_steps, room - (count > room))
-    for step in shown:
+    for step in _in_order(shown, losses):
+        if not isinstance(step, RecordedStep):
+            yield truncate(_loss_title(step, 45), WIDTH)
+            continue
         effects = _new_values(step) or [f"sends {type(d['msg']).__name__}" for d in step.sends[:1]]
         effects = [f"loses {', '.join(lost)}"] if (lost := lost_fields(step)) else effects
         effects += ["crashes"] if step.crashes and step.input is not None else []
@@ -71,6 +89,21 @@ def outline(
     if count > len(shown):
         yield f"       ({pluralize(count - len(shown), 'other step', commas=True)} not shown)"
     yield from logs
+
+
+def _in_order(
+    steps: Iterable[RecordedStep], losses: Iterable[AnyEvent]
+) -> list[RecordedStep | AnyEvent]:
+    items: list[RecordedStep | AnyEvent] = [*steps, *losses]
+    return sorted(items, key=lambda i: i.event.seq if isinstance(i, RecordedStep) else i.seq)
+
+
+def _loss_title(loss: AnyEvent, message_max: int) -> str:
+    """Describe a loss. It has no number, because no handler runs that could be replayed."""
+    assert loss.kind == "drop"
+    what = abbreviate(loss.data["msg"], exact=True, most=message_max)
+    why = f", because {loss.node} is down" if loss.data["why"] == "dead" else ""
+    return f"     - {what} from {loss.data['src']} to {loss.node} is lost{why}"
 
 
 def landmarks(
@@ -186,7 +219,7 @@ def log_diagram(
 
 
 def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterator[str]:
-    """Describe what a step did. Messages that never arrive are left out."""
+    """Describe what a step did. Messages that are not in `delivered` are left out."""
     executed = executed_lines(step)
     old, lost = step.previous, lost_fields(step)
     values = [f"{name}={abbreviate(getattr(old, name), exact=True, most=40)}" for name in lost]
