@@ -15,7 +15,9 @@ What the model includes
 - Network: with `network="set"`, a message may arrive at any time, any number of times, or
   never, so it stays in `state.messages` after delivery. With `"multiset"`, it arrives at most
   once, in any order. With `"fifo"`, each link delivers in order. With `"multiset"` and `"fifo"`,
-  losses and duplicates count against a budget, and messages to a crashed node are lost.
+  losses and duplicates count against a budget, and messages to a crashed node are lost. Fair-loss
+  links default to "set", but the search starts over in "multiset" as soon as the user's own
+  property or goal reads `state.messages`, since it expects the messages that are in flight.
 - Partitions: a partition only causes message loss, so a model with unlimited loss already covers
   every partition. In other models, `partitions` limits the number of partitions, and the messages
   that a partition drops don't count against `losses`.
@@ -57,8 +59,8 @@ GreetedOnce 2
 
 import inspect
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import chain, combinations
 from typing import Any
 
@@ -74,6 +76,7 @@ from clusterlab.check.model.bounds import (
     exhaustive_budgets,
     explored_assumptions,
     network_model,
+    with_messages_counted,
 )
 from clusterlab.check.model.faults import (
     Faults,
@@ -86,9 +89,9 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.breadth_first import Search, SearchLimits
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.dead_ends import checkable_goals
-from clusterlab.check.search.evaluator import PropertyEvaluator
+from clusterlab.check.search.evaluator import MessagesWereRead, PropertyEvaluator
 from clusterlab.check.search.inboxes import NETWORK_MODELS
-from clusterlab.check.search.moves import Move
+from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.node_steps import BoundedClock, StepTable
 from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.prepared import (
@@ -108,8 +111,7 @@ from clusterlab.check.vacuity import (
     require_all_applicable,
     require_any_applicable,
 )
-from clusterlab.core.display.words import join_with_and
-from clusterlab.core.errors import LimitReached, ScenarioError, is_built_in
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import CorruptDisk
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
@@ -118,12 +120,6 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.story import describe_input
 
 STATES_MAX = 5_000_000
-COUNTING_STATES_MIN = 20_000
-"""A second search, which counts messages, may visit this many states, or as many as the first."""
-REDELIVERY_REMARK = (
-    "Fair-loss links can duplicate any message, so in this run each delivered message is still in "
-    "`state.messages`. If your algorithm assumes otherwise, use Faults(links='reliable')."
-)
 PARTITIONED_NODES_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
@@ -133,7 +129,7 @@ def explore(
     nodes: Model | Iterable[Node],
     *,
     properties: PropertyLike | Iterable[PropertyLike] = (),
-    network: NetworkName = "set",
+    network: NetworkName | None = None,
     invoke: Iterable[Invocation] = (),
     crashes: int = 0,
     restarts: Restarts = "keep",
@@ -235,12 +231,26 @@ def explore(
     }
     if isinstance(nodes, Model):
         _refuse_keywords(keywords)
-    return _explore(
-        nodes if isinstance(nodes, Model) else model_from_keywords(nodes, **keywords),
+    model = nodes if isinstance(nodes, Model) else model_from_keywords(nodes, **keywords)
+    search = partial(
+        _explore,
         progress=progress,
         check_determinism=check_determinism,
         allow_vacuous=allow_vacuous,
     )
+    if model.bounds.network is not None or network_model(model.bounds, model.faults) != "set":
+        return search(model)
+    counted = replace(model, bounds=with_messages_counted(model.bounds))
+    try:
+        return search(model, stops_at_messages=True)
+    except MessagesWereRead:
+        pass
+    except ImpossibleMoveError as error:  # `after` may be a path that counts messages
+        try:
+            return search(counted)
+        except ImpossibleMoveError:
+            raise error from None
+    return search(counted)
 
 
 def _refuse_keywords(keywords: Mapping[str, Any]) -> None:
@@ -261,6 +271,7 @@ def _explore(
     check_determinism: bool,
     allow_vacuous: bool,
     one_order: bool = False,
+    stops_at_messages: bool = False,
 ) -> Report:
     bounds = model.bounds
     if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
@@ -289,6 +300,8 @@ def _explore(
     evaluator = PropertyEvaluator(
         tables, (*properties, *goals), _prune_with_down_max(model, servers), bounds.goal
     )
+    if stops_at_messages:
+        evaluator.stop_when_user_reads_messages()
     reductions = build_reductions(tables, evaluator, bounds.partial_order)
     states_max = STATES_MAX if bounds.states_max is None else bounds.states_max
     limits = SearchLimits(states_max, bounds.depth_max, bounds.seconds_max)
@@ -316,41 +329,6 @@ def _explore(
             or watch.problems()
             or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
         )
-    if bounds.network is None and rules.network.redelivers and not one_order:
-        return _with_messages_counted(model, report, evaluator.message_readers())
-    return report
-
-
-def _with_messages_counted(model: Model, report: Report, readers: Collection[str]) -> Report:
-    """Complete a search of the default network, if the user's invariants read its messages.
-
-    That network never removes an entry of `state.messages`, but a running cluster does.
-    """
-    invariants = [
-        prop
-        for prop in model.properties
-        if prop.kind == "always" and prop.name in readers and not is_built_in(prop.predicate)
-    ]
-    names = {prop.name for prop in invariants}
-    if report.verdict == "violated" and report.property in names:
-        report.remark = REDELIVERY_REMARK
-    if report.verdict != "holds" or not invariants or model.bounds.after:
-        return report
-    states_max = max(COUNTING_STATES_MIN, report.states)
-    bounds = replace(model.bounds, network="multiset", losses=None, duplicates=1)
-    bounds = replace(bounds, states_max=min(states_max, bounds.states_max or states_max))
-    with suppress(LimitReached):
-        counted = _explore(
-            replace(model, properties=tuple(invariants), bounds=bounds),
-            progress=False,
-            check_determinism=False,
-            allow_vacuous=True,
-        )
-        if counted.verdict == "violated" or counted.interrupted:
-            return counted
-        if counted.verdict == "holds":
-            report.set_network_readers = tuple(name for name in readers if name not in names)
-            report.not_covered += (f"more than one duplicate, for {join_with_and(sorted(names))}",)
     return report
 
 
@@ -416,9 +394,8 @@ def _describe_early_timer(trace: Trace) -> str:
             in_flight.discard(event.cause)
         elif event.kind == "fire" and in_flight:
             return (
-                f"{describe_input(event)} while a message is still in flight. The model is "
-                "asynchronous, so a message can take longer than any timeout, and the times in a "
-                "picture show only the order. To bound the delay, set Faults(delay_max_ms=...)."
+                f"{describe_input(event)} while a message is still in flight, which an "
+                "asynchronous model allows."
             )
     return ""
 

@@ -136,10 +136,9 @@ class GlobalState(Mapping[NodeId, NodeView]):
         """The messages that may still arrive, each with `src`, `dst` and `msg`.
 
         In the simulator, the fuzzer and the model checker's "multiset" and "fifo" networks, these
-        are the messages in flight, including those that are held or wait at a paused node. In the
-        model checker's default network, "set", a message can arrive again, so it stays here after
-        delivery. Unless the bounds name that network, an invariant that reads messages is therefore
-        checked in the "multiset" network too.
+        are the messages in flight, including those that are held or wait at a paused node. The
+        copies of a duplicated message count once. Only with `network="set"` does a message stay
+        here after delivery, because it can arrive again.
         """
         self.messages_were_read = True
         return self._get_messages()

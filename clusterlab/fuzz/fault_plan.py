@@ -10,6 +10,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import (
     CorruptDisk,
+    DropMessage,
     DuplicateMessage,
     Fault,
     Heal,
@@ -127,6 +128,22 @@ def plan_faults(
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
     schedule = [(at_ms, fault) for at_ms, fault in schedule if allows(type(fault))]
     return swarm, sorted(schedule, key=lambda entry: entry[0])
+
+
+def plan_first_message_faults(
+    faults: Faults, allows: Callable[..., bool], seed: int, messages: Sequence[int]
+) -> Schedule:
+    """Lose or duplicate some of the messages that the nodes sent as they started.
+
+    They were in flight before any `Link` fault. In an asynchronous model, `DelayedMessages` reaches
+    them, but it would break a bound on delay.
+    """
+    random = Random(f"first messages {seed}")
+    if faults.delay_max_ms is None or random.random() < 0.5:
+        return []
+    kinds = [DropMessage, *([DuplicateMessage] if faults.restarts == "keep" else [])]
+    drawn = ((random.choice(kinds), seq) for seq in messages if random.random() < 0.5)
+    return [(0.0, kind(seq)) for kind, seq in drawn if allows(Link, kind)]
 
 
 def default_network(faults: Faults) -> Network | None:

@@ -319,7 +319,8 @@ def _automatic_bounds(model: Model, clients: int) -> list[Bounds]:
     ]
     if has_many_operations and not faults.loses_messages:
         fitted.append(replace(fitted[-1], operations=None))
-    if faults.loses_messages and faults.keeps_order:  # their network model counts these faults
+    is_counted = faults.keeps_order or faults.delay_max_ms is not None  # by their network model
+    if faults.loses_messages and is_counted:
         losses, duplicates = int(allows_losses(faults)), int(allows_duplicates(faults))
         return [replace(bounds, losses=losses, duplicates=duplicates) for bounds in fitted]
     return fitted

@@ -20,6 +20,7 @@ from clusterlab.core.faults import (
     Fault,
     Kill,
     Link,
+    MessageFault,
     Restart,
     Schedule,
     Skew,
@@ -41,6 +42,7 @@ from clusterlab.fuzz.fault_plan import (
     is_spared,
     moved_to,
     plan_faults,
+    plan_first_message_faults,
     with_existing_fields,
 )
 from clusterlab.fuzz.gaps import WORK, RunCoverage, allowed_faults, measure_coverage
@@ -387,6 +389,9 @@ class _Run:
             swarm, self.schedule = self.runner.fault_schedule(
                 self.seed, world.servers, world.clients
             )
+            sent = [message.seq for message in world.in_flight()]
+            first = plan_first_message_faults(self.faults, self.runner.allows, self.seed, sent)
+            self.schedule = [*first, *self.schedule]
             if swarm.delay_interval_ms:
                 kinds = [message_class for _, message_class in self.model.features]
                 random = Random(f"late {self.seed}")
@@ -453,6 +458,8 @@ class _Run:
             if until_ms < min(at_ms, self.faults.fault_phase_ms):
                 break
             self._advance(world, at_ms)
+            if isinstance(action, MessageFault) and action.message >= len(world.trace):
+                world.advance_to(at_ms)  # an operation of this very moment sends the message
             if isinstance(action, Fault):
                 if isinstance(self.injector, LeaderIsolation) and self.injector.conflicts_with(
                     action

@@ -61,11 +61,12 @@ def test_a_pass_warns_if_a_rule_reads_messages_that_delivery_never_removes(decla
     def second_line(**options: Any) -> str:
         return str(explore(relays(), timers=0, **options)).splitlines()[1]
 
-    assert second_line(properties=(OK, quiet)).startswith(
+    assert second_line(properties=(OK, quiet), network="set").startswith(
         "Warning: `state.messages` is read by Quiet,"
     )
-    assert "read by `goal`" in second_line(goal=lambda w: len(w.messages) < 0)
+    assert "read by `goal`" in second_line(goal=lambda w: len(w.messages) < 0, network="set")
     assert "Warning" not in second_line(properties=quiet, network="multiset")
+    assert "Warning" not in second_line(properties=quiet)
     assert "Warning" not in second_line(properties=OK)
 
 
@@ -158,8 +159,13 @@ def test_invalid_models_are_rejected() -> None:
     fails("needs at least one node", lambda: explore([]))
     fails("Two nodes have the ID a", lambda: explore([Relay("a", peer="a"), Relay("a", peer="a")]))
     fails("network='bag'", lambda: explore(relays(), network="bag"))  # type: ignore[arg-type]
-    fails("already allows unlimited message loss", lambda: explore(relays(), losses=1))
-    fails("Remove `losses`, `duplicates` and `partitions`", lambda: explore(relays(), partitions=1))
+    fails(
+        "already allows unlimited message loss", lambda: explore(relays(), network="set", losses=1)
+    )
+    fails(
+        "Remove `losses`, `duplicates` and `partitions`",
+        lambda: explore(relays(), network="set", partitions=1),
+    )
     many = [Relay(f"n{i}", peer="n0") for i in range(9)]
     fails("255 ways", lambda: explore(many, network="fifo", partitions=1))
     fails("crashes=-1 is not a valid budget", lambda: explore(relays(), crashes=-1))

@@ -23,9 +23,12 @@ from clusterlab import (
     always,
     durable,
     explore,
+    sometimes,
+    volatile,
 )
 from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
+from clusterlab.fuzz.diagnosis import full_report
 from clusterlab.fuzz.model_checking import check_models
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.sim.world import World
@@ -141,12 +144,31 @@ def can_happen(model, explanation):
     return explore(replace(model, properties=(), bounds=bounds)).verdict == "reached"
 
 
-@pytest.mark.parametrize("seed", BANKS)
-def test_the_searches_agree(seed):
+def lossy_bank(seed, delay_max_ms=None):
+    """Generate a model on fair-loss links, where the model checker tries two duplicates."""
     model = bank(seed)
+    faults = Faults(failures="none", fault_phase_ms=300, delay_max_ms=delay_max_ms)
+    bounds = Bounds(losses=None, duplicates=2) if delay_max_ms else Bounds()
+    return replace(model, invoke=model.invoke[:1], faults=faults, bounds=bounds)
+
+
+def synchronous_bank(seed):
+    return lossy_bank(seed, delay_max_ms=50)
+
+
+@pytest.mark.parametrize(
+    ("generate", "seed"),
+    [
+        *((bank, seed) for seed in BANKS),
+        *((generate, seed) for generate in (lossy_bank, synchronous_bank) for seed in BANKS[:9]),
+    ],
+)
+def test_the_searches_agree(generate, seed):
+    model = generate(seed)
     report = explore(model, check_determinism=False)
     assert report.verdict in ("holds", "violated")
     runs = (run_seed(model, seed=seed) for seed in FUZZ_SEEDS)
+    runs = (run for run in runs if len(run.trace.of("duplicate")) <= 2)
     failures = {run.violation.explanation: run for run in runs if not run.ok}
     assert report.verdict == "violated" or not failures
     for explanation, run in failures.items():
@@ -163,8 +185,6 @@ def test_the_searches_agree(seed):
 
 
 def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
-    """The model checker's default network keeps every message, so it needs a second search."""
-
     def nothing_lost(state):
         held = sum(node.balance - node.deposited for node in state.nodes)
         return held + 5 * len(state.messages) >= 200 or "money is missing"
@@ -177,6 +197,77 @@ def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
     run = run_seed(model, seed=0, schedule=[(0, Link("a", "b", loss=1))])
     assert explore(model).explanation == run.violation.explanation == "money is missing"
     assert "The last message to be lost was Transfer(amount=5" in str(diagnose(model, run))
+    for text in (
+        explore(model).diagnose().counterexample,
+        "\n".join(full_report(model, 0, diagnose(model, run))),
+    ):
+        assert "sends Transfer to b" in text
+        assert "- Transfer(amount=5, hops=0) from a to b is lost" in text
+
+
+class Greeter(Node):
+    received: int = durable(0)
+
+    def on_start(self):
+        for _ in range(2 if self.id == "a" else 0):
+            self.send("b", Transfer(1, 0))
+
+    def on_transfer(self, src, m):
+        self.received += 1
+
+
+GREETERS = Greeter("a"), Greeter("b")
+
+
+@pytest.mark.parametrize("declared", [None, ("Transfer",)])
+def test_a_property_sees_the_messages_in_flight_on_fair_loss_links(declared):
+    def accounted(state):
+        return state["b"].received + len(state.messages) >= 2
+
+    prop = always("Accounted", accounted, messages=declared)
+    report = explore(Model(GREETERS, properties=prop))
+    assert [move.kind for move in report.path] == ["drop"]
+    assert "from a to b is lost" in str(report.diagnose())
+    assert "after this step" not in str(report.diagnose())
+    assert explore(GREETERS, properties=prop).path == report.path
+    assert explore(GREETERS, properties=prop, after=report).verdict == "violated"
+    assert explore(GREETERS, properties=prop, network="set").path == ()
+
+
+def test_a_condition_and_a_goal_can_wait_for_a_quiet_network():
+    def is_done(state):
+        return state["b"].received == 2 and not state.messages
+
+    report = explore(GREETERS, properties=sometimes("Done", is_done))
+    assert report.ok
+    assert "runs that exceed duplicates=2" in report.not_covered
+    assert explore(GREETERS, goal=is_done).verdict == "reached"
+
+
+@pytest.mark.parametrize("delay_max_ms", [None, 50])
+def test_every_search_duplicates_a_first_message(delay_max_ms):
+    model = Model(
+        GREETERS,
+        properties=always("Twice", lambda state: state["b"].received <= 2),
+        faults=Faults(failures="none", delay_max_ms=delay_max_ms),
+    )
+    assert check_models([model], 1_000).counterexample.property == "Twice"
+    assert not all(run_seed(model, seed=seed).ok for seed in range(20))
+
+
+def test_a_diagnosis_shows_a_forgotten_field_that_changes_only_the_disk():
+    class Forgetful(Greeter):
+        has_seen: bool = volatile(False)
+
+        def on_transfer(self, src, m):
+            self.received += not self.has_seen
+            self.has_seen = True
+
+    once = always("Once", lambda state: state["b"].received <= 1)
+    report = explore([Greeter("a"), Forgetful("b")], properties=once, crashes=1)
+    assert "loses has_seen = True. With that value, it would have had received = 1" in str(
+        report.diagnose()
+    )
 
 
 def test_a_property_that_reads_the_clock_is_not_blamed_on_a_handler():

@@ -1,7 +1,7 @@
 """`Bounds`, the limits that make a model small enough for the model checker."""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView
@@ -19,6 +19,8 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Link, Partition, Restart
 
 NetworkName: TypeAlias = Literal["set", "multiset", "fifo"]
+COUNTED_DUPLICATES = 2
+"""The duplicates per run, if a property makes the search count messages on fair-loss links."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,7 +43,9 @@ class Bounds:
             `Faults` restrict them or their delay, and then it is "multiset". On reliable links it
             is "multiset", and choosing "fifo" declares FIFO links for the fuzzer too. On fair-loss
             links, "fifo" is only for `explore`: the other searches ask for links="lossy-fifo".
-            Only "set" keeps a delivered message in `state.messages`.
+            Only "set" keeps a delivered message in `state.messages`. So if your own property or
+            goal reads the messages, "multiset" with `losses=None` and `duplicates=2` takes the
+            place of a "set" that you didn't ask for.
         ticks: The maximum number of times that the clock behind `now_ms` advances. With 0, the
             clock is frozen. With None, there is no clock and reading `now_ms` is an error.
         tick_ms: The length of one tick, in milliseconds.
@@ -155,6 +159,12 @@ def network_model(bounds: Bounds, faults: Faults) -> NetworkName:
     is_unlimited = allows_losses(faults) and allows_duplicates(faults)
     is_unlimited = is_unlimited and faults.delay_max_ms is None
     return "set" if is_unlimited and not _counts_message_faults(bounds) else "multiset"
+
+
+def with_messages_counted(bounds: Bounds) -> Bounds:
+    """Replace the "set" network with one in which delivery or loss removes a message."""
+    duplicates = None if bounds.duplicates is None else COUNTED_DUPLICATES
+    return replace(bounds, network="multiset", losses=None, duplicates=duplicates)
 
 
 def explored_assumptions(bounds: Bounds, faults: Faults) -> str:

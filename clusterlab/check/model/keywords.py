@@ -20,7 +20,7 @@ def model_from_keywords(
     invoke: Iterable[Invocation] = (),
     crashable: Collection[NodeId] | None = None,
     restarts: Restarts = "keep",
-    network: NetworkName = "set",
+    network: NetworkName | None = None,
     after: Report | Iterable[Move | str] = (),
     **limits: Any,
 ) -> Model:

@@ -19,6 +19,15 @@ from clusterlab.core.values import canonical_key
 ABSENT = "no such field"
 
 
+class MessagesWereRead(Exception):  # noqa: N818 - a signal, not an error
+    """Stops a search, because a predicate needs a network that removes delivered messages."""
+
+
+def _is_built_in(prop: Property) -> bool:
+    predicate = prop.predicate
+    return is_built_in(predicate.func if isinstance(predicate, partial) else predicate)
+
+
 def _id_table(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
     """Return a table that assigns the same small integer to all fields with equal keys."""
     numbers: dict[Hashable, int] = {}
@@ -39,6 +48,7 @@ class CachedPredicate:
         self.prop = prop
         self.reads = None if prop.reads is None else frozenset(prop.reads)
         self.reads_undeclared_messages = False
+        self.may_read_messages = True
         self.ghost_index = ghost_index
         self._tables = tables
         self._results: dict[Hashable, Any] = {}
@@ -111,7 +121,11 @@ class CachedPredicate:
         if result is not None:
             return result
         state = self.global_state(fields)
-        result = call_user_code(self.prop.name, self.prop.predicate, state)
+        try:
+            result = call_user_code(self.prop.name, self.prop.predicate, state)
+        finally:  # the delivered messages may even have made the predicate raise an exception
+            if state.messages_were_read and not self.may_read_messages:
+                raise MessagesWereRead
         is_satisfied(self.prop.name, result)
         if state.messages_were_read and self.prop.messages is None:
             if self.reads is not None:
@@ -201,6 +215,14 @@ class PropertyEvaluator:
         """Whether results can differ between states that have the same `projections` IDs."""
         return any(predicate.reads_undeclared_messages for predicate in self._all_predicates)
 
+    def stop_when_user_reads_messages(self) -> None:
+        """Raise `MessagesWereRead` once a property or goal of the user's reads the messages.
+
+        Liveness is judged in dead ends, where it sees no messages in any network.
+        """
+        for one in self._all_predicates:
+            one.may_read_messages = one is self.prune or _is_built_in(one.prop)
+
     def message_readers(self) -> tuple[str, ...]:
         """Name the predicates that read messages, and may expect delivery to remove them.
 
@@ -209,8 +231,7 @@ class PropertyEvaluator:
         return tuple(
             one.prop.name
             for one in self._all_predicates
-            if one.reads_undeclared_messages
-            or (one.prop.messages and not is_built_in(one.prop.predicate))
+            if one.reads_undeclared_messages or (one.prop.messages and not _is_built_in(one.prop))
         )
 
     def check_symmetric(self, fields: Fields, images: Iterable[Fields]) -> None:

@@ -176,7 +176,13 @@ class Report(Result):
                 "This report has no counterexample to diagnose. Print the report to see its result."
             )
         summary = summary_of(self.property or "", self.explanation)
-        return diagnose_trace(self.trace, self.nodes, summary, title="Shortest counterexample")
+        return diagnose_trace(
+            self.trace,
+            self.nodes,
+            summary,
+            title="Shortest counterexample",
+            shows_losses=any(move.kind == "drop" for move in self.path),
+        )
 
     def require(self) -> None:
         """Raise AssertionError with the whole report unless the check passed. Use this in tests."""

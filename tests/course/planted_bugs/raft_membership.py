@@ -182,7 +182,7 @@ class CountsItself(Membership):
     (2, 3),
     (1, 0),
     invoke=(R38_REQUEST,),
-    bounds=replace(ONE_ELECTION, after=R38_PREFIX),
+    bounds=replace(ONE_ELECTION, after=R38_PREFIX, network="set"),
 )
 class VotesOnlyAsAMember(Membership):
     """Refuses to vote unless its own log lists it as a voter."""
