@@ -389,7 +389,7 @@ class _Run:
             swarm, self.schedule = self.runner.fault_schedule(
                 self.seed, world.servers, world.clients
             )
-            sent = [message.seq for message in world.in_flight()]
+            sent = [message.seq for message in world.in_flight() if message.seq is not None]
             first = plan_first_message_faults(self.faults, self.runner.allows, self.seed, sent)
             self.schedule = [*first, *self.schedule]
             if swarm.delay_interval_ms:

@@ -46,7 +46,9 @@ def walkthrough(
     diagrams, latest = LogDiagrams(), dict[NodeId, RecordedStep]()
     delivered = {(step.origin, step.node, step.message) for step in steps}
     senders = {event.seq: step for step in steps for event in step.outputs} if losses else {}
-    delivered |= {(senders.get(loss.cause or -1), loss.node, loss.data["msg"]) for loss in losses}
+    for loss in losses:
+        assert loss.kind == "drop"
+        delivered.add((senders.get(loss.cause or -1), loss.node or "", loss.data["msg"]))
     shown = set(landmarks(steps, key_steps, steps_max))
     for step in _in_order(steps, losses):
         if not isinstance(step, RecordedStep):
