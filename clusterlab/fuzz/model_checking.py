@@ -22,7 +22,12 @@ from clusterlab.check.explore import explore, explore_one_order
 from clusterlab.check.global_state import NodeView
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.check.model.bounds import Bounds, allows_duplicates, allows_losses
+from clusterlab.check.model.bounds import (
+    COUNTED_DUPLICATES,
+    Bounds,
+    allows_duplicates,
+    allows_losses,
+)
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.budgets import describe_budget
@@ -103,6 +108,8 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
             continue
         is_cut = may_rise and report.verdict == "holds" and _has_reached_timers(report, bounds)
         remark = " (limit on timers reached)" if is_cut else ""
+        if describe_budget("duplicates", COUNTED_DUPLICATES) in report.not_covered:
+            title += f", up to {COUNTED_DUPLICATES} duplicates"
         lines.append(f"{title}: {_outcome(report)}{remark}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)

@@ -178,6 +178,7 @@ class _Explainer:
                 )
                 node = self.steps[seq].begin.node or ""
                 sentences.append(Sentence(seq, node, text))
+        sentences += self._final_losses()
         detail = f": {explanation.rstrip('.')}" if explanation else ""
         quoted = f"“{name}”" if name and " " in name else name  # the name may be a phrase
         end = f"As a result, {quoted} is violated{detail}." if name else ""
@@ -266,6 +267,14 @@ class _Explainer:
             return f"{text}."
         ends_with_node = step.begin.kind == "fire" or is_external(step.begin)
         return f"{text}{', which' if ends_with_node else '. It'} {join_with_and(clauses)}."
+
+    def _final_losses(self) -> Iterable[Sentence]:
+        """Describe the losses that end a counterexample, since no step shows their effect."""
+        last = max(self.steps, default=-1)
+        for loss in self.trace.of("drop") if self.trace.meta.get("engine") == "explore" else ():
+            if loss.seq > last:
+                what = f"{abbreviate(loss.data['msg'])} from {loss.data['src']} to {loss.node}"
+                yield Sentence(loss.seq, loss.node or "", f"{what} is lost.")
 
     def _overtaken(self, event: AnyEvent) -> Any:
         """Return an earlier message that the network delayed until after this one, or None."""

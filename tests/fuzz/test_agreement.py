@@ -228,6 +228,7 @@ def test_a_property_sees_the_messages_in_flight_on_fair_loss_links(declared):
     report = explore(Model(GREETERS, properties=prop))
     assert [move.kind for move in report.path] == ["drop"]
     assert "from a to b is lost" in str(report.diagnose())
+    assert "from a to b is lost" in str(report.story())
     assert "after this step" not in str(report.diagnose())
     assert explore(GREETERS, properties=prop).path == report.path
     assert explore(GREETERS, properties=prop, after=report).verdict == "violated"
@@ -242,6 +243,8 @@ def test_a_condition_and_a_goal_can_wait_for_a_quiet_network():
     assert report.ok
     assert "runs that exceed duplicates=2" in report.not_covered
     assert explore(GREETERS, goal=is_done).verdict == "reached"
+    few = Model(GREETERS, properties=always("Few", lambda state: len(state.messages) <= 4))
+    assert "up to 2 duplicates: no violation" in check_models([few], 1_000).lines[0]
 
 
 @pytest.mark.parametrize("delay_max_ms", [None, 50])
