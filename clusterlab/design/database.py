@@ -20,6 +20,7 @@ from clusterlab.protocols.services.replicas import (
     SyncReplica,
 )
 from clusterlab.protocols.services.requester import Route
+from clusterlab.sim.world import World
 
 REPLICATION: dict[str, type[Node]] = {
     "async": AsyncReplica,
@@ -147,7 +148,7 @@ class Database(ServerPart):
         ]
         return [*super().build(design), *managers]
 
-    def primaries(self, cluster: BaseCluster) -> list[NodeId | None]:
+    def primaries(self, cluster: BaseCluster | World) -> list[NodeId | None]:
         """Return each shard's current primary, or None for a shard that has none."""
 
         def primary(shard: Sequence[NodeId]) -> NodeId | None:
@@ -162,7 +163,7 @@ class Database(ServerPart):
         primaries = filter(None, self.primaries(cluster))
         return [change for node in primaries for change in cluster.state(node)["changes"]]
 
-    def contents(self, cluster: BaseCluster) -> dict[str, Any]:
+    def contents(self, cluster: BaseCluster | World) -> dict[str, Any]:
         """Return the keys and values that the primaries hold. A shard without one is omitted."""
         primaries = filter(None, self.primaries(cluster))
         return {k: v for node in primaries for k, v in cluster.state(node)["data"].items()}

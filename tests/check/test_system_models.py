@@ -294,7 +294,7 @@ def test_a_duplicate_in_a_puzzle_keeps_its_place_on_a_lossy_fifo_link():
     run = Rehearsal(Scene(lambda _: stream(LOSSY_FIFO), never, ("a", "b", "c"), 0, {}), Streamer)
     run.follow([Step("fire", "a", None, "NextNumber")] * 2)
     run.follow(Step(action, "b", "a", "Numbered") for action in ("duplicate", *["deliver"] * 3))
-    assert run.sim.node("b").received == (1, 1, 2)
+    assert run.world.node("b").received == (1, 1, 2)
 
 
 def test_lossy_fifo_links_are_weakened_to_fair_loss_links():

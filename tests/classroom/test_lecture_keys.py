@@ -21,7 +21,7 @@ from clusterlab.classroom.sharing.room import Room, stage_of
 from clusterlab.classroom.sharing.slides import Attack, Demo, Vote
 from clusterlab.course.decisions import decision
 from clusterlab.protocols.two_phase_commit import Book, Participant
-from clusterlab.sim import Simulation
+from clusterlab.sim.player import Player
 from tests.classroom.pages import ScreenTab, Tab
 
 TITLE, NODE, CRASH, OPINION, ATTACK, END = range(6)
@@ -30,7 +30,7 @@ TITLE, NODE, CRASH, OPINION, ATTACK, END = range(6)
 @pytest.fixture(autouse=True)
 def no_playback(monkeypatch):
     """Keep an attack's cluster from running in the background."""
-    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)
+    monkeypatch.setattr(Player, "start_pacer", lambda *_: None)
 
 
 @cache

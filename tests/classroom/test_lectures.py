@@ -26,7 +26,7 @@ from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.course.decisions import SCENARIOS, decision
 from clusterlab.exercises.decisions import Decision
 from clusterlab.real.ports import free_port
-from clusterlab.sim import Simulation
+from clusterlab.sim.player import Player
 from clusterlab.workspace import my_labs
 from tests.classroom.pages import ScreenTab, Tab
 from tools.browser import LIMIT_MS, browser
@@ -42,7 +42,7 @@ def slides_of(name):
 def give(monkeypatch):
     """A function that starts a lecture in a room, and returns the lecturer's private page."""
     monkeypatch.setenv("CLUSTERLAB_ENGINE", "sim")
-    monkeypatch.setattr(Simulation, "start_pacer", lambda *_: None)
+    monkeypatch.setattr(Player, "start_pacer", lambda *_: None)
     started = []
 
     def start(name, room=None, slides=None):

@@ -13,7 +13,8 @@ from clusterlab.classroom.sharing.room import Room
 from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
 from clusterlab.experiments import base, known
-from clusterlab.sim import Simulation, pace
+from clusterlab.sim import pace
+from clusterlab.sim.player import Player
 
 
 @pytest.fixture
@@ -103,7 +104,9 @@ def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
 @pytest.mark.parametrize(("option", "speed"), [("", 0.2), ("--speed 0.5", 0.5)])
 def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatch, option, speed):
     speeds = []
-    monkeypatch.setattr(Simulation, "start_pacer", lambda cluster, *_: speeds.append(cluster.speed))
+    monkeypatch.setattr(
+        Player, "start_pacer", lambda player, *_: speeds.append(player.cluster().speed)
+    )
     output = typed(f"share kubernetes-without-etcd {option}")
     duration_s = run_experiment("kubernetes-without-etcd", quiet=True).duration_ms / 1000
     assert f"takes about {duration_s / speed / 60:,.0f} minutes" in output
@@ -115,7 +118,7 @@ def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatc
 def test_guests_can_act_at_the_end_unless_they_may_only_look(typed, monkeypatch, may, allowed):
     granted = []
     monkeypatch.setattr(
-        Simulation, "start_pacer", lambda *_: None
+        Player, "start_pacer", lambda *_: None
     )  # its thread would hold up the script
     monkeypatch.setattr(Room, "let", lambda _, permission: granted.append(permission))
     output = typed(f"share raft-failover --engine sim --speed 100 --may {may}")

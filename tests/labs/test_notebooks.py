@@ -77,7 +77,8 @@ def run(self, ms=None, _run=Simulation.run, **options):
 _EXACT_RUN = Simulation.run
 
 # Nobody watches, so time passes only where a cell lets it.
-mock.patch.multiple(Simulation, __init__=begin, run=run, start_pacer=lambda *_: None).start()
+mock.patch.multiple(Simulation, __init__=begin, run=run).start()
+mock.patch("clusterlab.sim.player.Player.start_pacer", lambda *_: None).start()
 
 def watch(card, watcher, _watch=PredictionWidget._watch):
     if isinstance(watcher.run, ControlledRun):  # test_traffic.py does these experiments

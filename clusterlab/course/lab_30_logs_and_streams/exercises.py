@@ -52,6 +52,7 @@ from clusterlab.protocols.streams.messages import (
     name_records,
 )
 from clusterlab.protocols.streams.worker import POISON, BackoffOver, JobDone
+from clusterlab.sim.simulation import world_of
 
 NETWORK = Network(delay_ms=(20, 40))
 
@@ -98,7 +99,7 @@ def _crash_after_an_email(answer: Answer, _: ProgressCallback) -> CheckResult:
     if game.emails["Ada"] == 1 and not game.failure:  # other checks report other mistakes
         run = game.cluster
         run.kill("w1")
-        run.advance_until(lambda: game.emails["Ada"] > 1, run.now_ms + TAKEOVER_MS)
+        world_of(run).advance_until(lambda: game.emails["Ada"] > 1, run.now_ms + TAKEOVER_MS)
         if game.emails["Ada"] > 1:
             problem = "mail sent Ada a second email, when a worker took over after a crash"
             return CheckResult("", APPLIED_ONCE.name, problem, run.trace)

@@ -67,7 +67,7 @@ class RaftRun(Run):
         super().__init__(servers_with(names, logs))
         self._down, self._deposed = down, deposed
         for server in down:
-            self.kill(names[server])
+            self.apply(Kill(names[server]))
         self.say("The servers start with these logs." if any(logs) else "All logs start empty.")
         for term in terms:
             leader = names[term.leader]
