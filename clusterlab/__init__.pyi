@@ -6,6 +6,7 @@ from .check.properties import always as always
 from .check.properties import always_step as always_step
 from .check.properties import eventually as eventually
 from .check.properties import sometimes as sometimes
+from .check.serving import served as served
 from .classroom.sharing import share as share
 from .cluster import Cluster as Cluster
 from .core import faults as faults

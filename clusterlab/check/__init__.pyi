@@ -12,3 +12,4 @@ from .properties import always_step as always_step
 from .properties import eventually as eventually
 from .properties import sometimes as sometimes
 from .search.report import Report as Report
+from .serving import served as served

@@ -8,13 +8,14 @@ it returns False or a string that explains the violation:
         serving = [node.id for node in state.nodes if node.role == "leader"]
         return len(serving) <= 1 or f"{' and '.join(serving)} are both primary"
 
-There are four kinds:
+There are five kinds:
 
 - `always` defines an invariant, a safety property that must hold in every state.
 - `always_step` defines a safety property that must hold for every step of a node.
 - `sometimes` must hold in at least one state. It catches checks that pass only because nothing
   interesting happened.
 - `eventually` defines a liveness property. It must become true after the faults stop.
+- `served`, in `serving.py`, defines the liveness property that no node waits forever.
 
 The distinction between safety and liveness comes from Lamport, "Proving the Correctness of
 Multiprocess Programs" (1977). A ghost variable, called an auxiliary variable by Owicki and Gries
@@ -57,7 +58,7 @@ class Ghost:
     fold: Callable[[Any, NodeId, str, Any], Any]
 
 
-def _missing_predicate(*_: Any) -> PredicateResult:
+def missing_predicate(*_: Any) -> PredicateResult:
     """A placeholder predicate, which is replaced when the property is used as a decorator."""
     raise ScenarioError(
         "This property has no predicate. Pass a function, or use `@always(...)` as a decorator."
@@ -66,7 +67,7 @@ def _missing_predicate(*_: Any) -> PredicateResult:
 
 @dataclass(frozen=True)
 class Property:
-    """A named property. Create one with `always`, `always_step`, `sometimes` or `eventually`."""
+    """A named property. Create one with a function such as `always` or `eventually`."""
 
     name: str
     kind: PropertyKind
@@ -92,9 +93,12 @@ class Property:
         """Return a copy of this property with the decorated function as its predicate."""
         return replace(self, predicate=predicate)
 
+    def _user_function(self) -> Callable[..., Any]:
+        return self.predicate
+
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickle a module-level property by name, because its predicate may be a lambda."""
-        module = getattr(self.predicate, "__module__", "")
+        module = getattr(self._user_function(), "__module__", "")
         names = vars(sys.modules.get(module, object)).items()
         name = next((name for name, value in list(names) if value is self), None)
         if name is None or module == "__main__":
@@ -129,7 +133,7 @@ class OnRequest(Property):
 
 def always(
     name: str,
-    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
+    predicate: Callable[[GlobalState], PredicateResult] = missing_predicate,
     explain: Callable[[GlobalState], str] | None = None,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
@@ -188,7 +192,7 @@ def always(
 
 def always_step(
     name: str,
-    predicate: Callable[[NodeView, NodeView], PredicateResult] = _missing_predicate,
+    predicate: Callable[[NodeView, NodeView], PredicateResult] = missing_predicate,
     explain: Callable[[NodeView, NodeView], str] | None = None,
     *,
     across_crashes: bool = False,
@@ -221,7 +225,7 @@ def always_step(
 
 def sometimes(
     name: str,
-    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
+    predicate: Callable[[GlobalState], PredicateResult] = missing_predicate,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
     messages: Iterable[str] | None = None,
@@ -245,7 +249,7 @@ FAULTS_STOPPED = "faults stopped"
 
 def eventually(
     name: str,
-    predicate: Callable[[GlobalState], PredicateResult] = _missing_predicate,
+    predicate: Callable[[GlobalState], PredicateResult] = missing_predicate,
     within_ms: float = 10_000,
     ghost: Ghost | None = None,
     *,
@@ -274,10 +278,7 @@ def eventually(
     Raises:
         ScenarioError: If `within_ms` is not positive.
     """
-    if within_ms <= 0:
-        raise ScenarioError(
-            f"eventually({name!r}) has within_ms={within_ms}, but it must be greater than 0."
-        )
+    check_deadline("eventually", name, within_ms)
     return Property(
         name,
         "eventually",
@@ -288,6 +289,14 @@ def eventually(
         reads=_name_tuple(name, "reads", reads),
         preconditions=tuple(preconditions),
     )
+
+
+def check_deadline(function: str, name: str, within_ms: float) -> None:
+    """Raise ScenarioError unless the deadline of a liveness property is positive."""
+    if within_ms <= 0:
+        raise ScenarioError(
+            f"{function}({name!r}) has within_ms={within_ms}, but it must be greater than 0."
+        )
 
 
 def _name_tuple(name: str, argument: str, values: Iterable[str] | None) -> tuple[str, ...] | None:

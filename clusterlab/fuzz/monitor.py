@@ -31,6 +31,7 @@ from clusterlab.check.replica_notes import (
     notes_between,
     snapshot_replica,
 )
+from clusterlab.check.serving import Served, describe_waiting
 from clusterlab.check.step_notes import STEP_NOTE, StepNote, step_ghosts, watched_fields
 from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.effects import local_time
@@ -47,6 +48,8 @@ from clusterlab.sim.observer import Observer
 from clusterlab.sim.world import World
 
 ANY_FAULTS = Faults()
+REQUEST_WINDOW_MS = 500.0
+"""For `served`, a run waits for the requests that are made up to this long after the faults."""
 
 
 class ViolationError(Exception):
@@ -187,6 +190,43 @@ class _MonitoredProperty:
         return True if result is True or is_satisfied(self.prop.name, result) else result
 
 
+class _MonitoredRequests(_MonitoredProperty):
+    """A `served` property, and the time since which each node has been waiting."""
+
+    prop: Served
+
+    def __init__(self, prop: Served, state: GlobalState, world: World) -> None:
+        super().__init__(prop, state)
+        self._world = world
+        self._start_ms: float | None = None
+        self._since_ms: dict[NodeId, float] = {}
+
+    def record_step(self, node: NodeId, effects: Sequence[RawEffect]) -> None:
+        """End a node's wait if its step serves it, even if it asks again in that step."""
+        if node in self._since_ms and self.prop.is_served_by(effects):
+            del self._since_ms[node]
+            self.is_stale = True
+
+    @override
+    def evaluate(self) -> bool | str:
+        """Update who waits, and name the nodes that have waited longest. It is never final."""
+        self.is_stale, now_ms = False, self._world.now_ms
+        if self._start_ms is None:
+            self._start_ms = now_ms
+        waiting = self.prop.waiting_nodes(self.state)
+        self._since_ms = {node: self._since_ms.get(node, now_ms) for node in waiting}
+        first_ms = min(self._since_ms.values(), default=None)
+        longest = [node for node in waiting if self._since_ms[node] == first_ms]
+        return bool(longest) and describe_waiting(longest)
+
+    def oldest_request_ms(self) -> float | None:
+        """How long after the faults the oldest open request was made, if the run waits for it."""
+        if self._start_ms is None or not self._since_ms:
+            return None
+        after_ms = min(self._since_ms.values()) - self._start_ms
+        return after_ms if after_ms <= REQUEST_WINDOW_MS else None
+
+
 class PropertyMonitor(Observer):
     """Evaluates the properties during one run, and records which conditions were reached.
 
@@ -213,8 +253,14 @@ class PropertyMonitor(Observer):
             for name, host in world.hosts.items()
         }
         self._monitored = [
-            _MonitoredProperty(prop, self._global_state(prop)) for prop in state_properties
+            _MonitoredRequests(prop, self._global_state(prop), world)
+            if isinstance(prop, Served)
+            else _MonitoredProperty(prop, self._global_state(prop))
+            for prop in state_properties
         ]
+        self._requests = {
+            one.prop.name: one for one in self._monitored if isinstance(one, _MonitoredRequests)
+        }
         self._with_ghosts = [
             monitored for monitored in self._monitored if monitored.prop.ghost is not None
         ]
@@ -359,6 +405,9 @@ class PropertyMonitor(Observer):
         for name in changed:
             for monitored in self._readers[name]:
                 self._has_stale = monitored.is_stale = True
+        for requests in self._requests.values():
+            requests.record_step(host.id, effects)
+            self._has_stale |= requests.is_stale
         for precondition in self._state_preconditions:
             if precondition.is_met_by_node(node_views.node):
                 self._unmet.discard(precondition)
@@ -411,11 +460,19 @@ class PropertyMonitor(Observer):
 
     def pending_liveness(self) -> list[Property]:
         """Return the liveness properties that are not yet satisfied."""
+        served = [name for name, one in self._requests.items() if one.oldest_request_ms() is None]
         return [
             monitored.prop
             for monitored in self._monitored
             if monitored.prop.kind == "eventually" and monitored.is_active
+            if monitored.prop.name not in served
         ]
+
+    def deadline_ms(self, prop: Property) -> float:
+        """Return how long after the faults a pending liveness property is overdue."""
+        requests = self._requests.get(prop.name)
+        asked_ms = None if requests is None else requests.oldest_request_ms()
+        return (asked_ms or 0.0) + (prop.within_ms or 0.0)
 
     def unmet_preconditions(self) -> frozenset[str]:
         """Describe each precondition that a property declares and that this run has not met."""

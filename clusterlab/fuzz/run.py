@@ -555,7 +555,7 @@ class _Run:
             pending := self.monitor.pending_liveness()
         ) or world.now_ms < start_ms + RECOVERY_PHASE_MS:
             elapsed_ms = world.now_ms - start_ms
-            if overdue := [prop for prop in pending if elapsed_ms >= (prop.within_ms or 0.0)]:
+            if overdue := [p for p in pending if elapsed_ms >= self.monitor.deadline_ms(p)]:
                 if not all(isinstance(p, UnlessServing) for p in overdue) or not _is_serving(world):
                     return self.monitor.liveness_violations(pending, start_ms)
                 if overdue == pending:
