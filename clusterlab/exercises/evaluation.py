@@ -6,8 +6,9 @@ process in a browser (`in_place.py`), and a process with a proxy of the answer i
 
 import time
 from collections.abc import Collection, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
+from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.faults import Faults
@@ -17,6 +18,7 @@ from clusterlab.check.search.node_steps import HANDLERS_SUCCEED
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import ClusterlabError, NodeError, error_location
 from clusterlab.core.trace import Trace
+from clusterlab.exercises.called_methods import methods_by_code, noting_calls
 from clusterlab.exercises.catalog import answers, rules
 from clusterlab.exercises.error_messages import WRONG_TYPE_ERRORS, explain_errors
 from clusterlab.exercises.exercise import (
@@ -48,7 +50,7 @@ from clusterlab.exercises.searches import (
     with_state_limit,
 )
 from clusterlab.exercises.small_models import SmallModelCheck
-from clusterlab.exercises.source.stubs import CALLS_THE_SOLUTION
+from clusterlab.exercises.source.stubs import CALLS_THE_SOLUTION, reference_class
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
@@ -97,8 +99,16 @@ def evaluate(
         The verdict. Its counterexample is in `packed_run`, ready to leave this process.
     """
     start_watchdog(cpu_time_only=is_proxy)
-    verdict = _Evaluation(exercise, answer, say, search_s, only).verdict()
-    return replace(verdict, exercise=exercise.name)
+    evaluation = _Evaluation(exercise, answer, say, search_s, only)
+    verdict = evaluation.verdict()
+    grading = verdict.grading._replace(
+        called=sorted(evaluation.called), failed_tests=evaluation.failed_tests
+    )
+    if is_proxy and other_parts(exercise):
+        recorder = evaluation.recorder
+        extra_effects = recorder.effects_beyond(reference_class(answer))
+        grading = grading._replace(extra_effects=extra_effects, has_raised=recorder.has_raised)
+    return replace(verdict, exercise=exercise.name, grading=grading)
 
 
 def description_of(test: object) -> str:
@@ -127,7 +137,10 @@ class _Evaluation:
         self.say = say
         self.search_s = search_s
         self.only = only
+        self.called = set[str]()
+        self.failed_tests: list[str] = []
         # Inspect the class as the learner wrote it, before its methods are wrapped.
+        self.watched = methods_by_code(answer) if other_parts(exercise) else {}
         self.name_clash = taken_name(exercise, answer)
         self.shared_state = SharedState(answer)
         self.growing_counters, self.frozen_counters = counters(exercise, answer)
@@ -143,7 +156,8 @@ class _Evaluation:
     def verdict(self) -> Feedback:
         """Check the answer."""
         try:
-            verdict = self._check_with_frozen_counters()
+            with noting_calls(self.watched, self.called) if self.watched else nullcontext():
+                verdict = self._check_with_frozen_counters()
             has_finished = True
         except BaseException as error:  # noqa: BLE001 - every error becomes feedback
             doubt = None if self._is_answers_fault(error) else type(error).__name__
@@ -222,7 +236,7 @@ class _Evaluation:
         """Add a known mistake to a failing verdict, or report the failure's likely cause."""
         if has_finished and verdict.property is None:
             try:
-                _run_all_tests(self.exercise, self.answer)
+                self.failed_tests = _run_all_tests(self.exercise, self.answer)
             except HandlerTimeout as error:  # every remaining test could hang as well
                 return failed(describe_timeout(error))
         # After an exception, the few calls recorded up to that point could match any known mistake,
@@ -334,15 +348,22 @@ def _run_generated_tests(
     return results
 
 
-def _run_all_tests(exercise: Exercise, answer: Answer) -> None:
-    """Run every unit test, because two mistakes may behave the same up to the first failure."""
-    tests = list(exercise.tests)
-    for check in exercise.checks:
-        if isinstance(check, GeneratedTests):
-            tests.extend(check.tests())
-    for test in tests:
+def _run_all_tests(exercise: Exercise, answer: Answer) -> list[str]:
+    """Run every unit test, because two mistakes may behave the same up to the first failure.
+
+    Return the descriptions of those that fail, except for generated ones.
+    """
+
+    def passes(test: Any) -> bool:
         with suppress(Exception):
-            test.problem(answer, settles=False)
+            return not test.problem(answer, settles=False)
+        return False
+
+    failed_tests = [test.description for test in exercise.tests if not passes(test)]
+    for check in exercise.checks:
+        for test in check.tests() if isinstance(check, GeneratedTests) else ():
+            passes(test)
+    return failed_tests
 
 
 class _OutOfTimeError(Exception):

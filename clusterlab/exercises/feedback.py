@@ -22,12 +22,13 @@ _BOX = (
 _CODE = "white-space:pre-wrap;margin:4px 0;font-size:0.92em"
 _GREEN, _ORANGE = "#009e73", "#d55e00"
 
-FailureKind: TypeAlias = Literal["unit test", "broken rule", "name clash"]
+FailureKind: TypeAlias = Literal["unit test", "broken rule", "name clash", "hidden test"]
 """The failures that other code treats specially.
 
 - "unit test": one of `Exercise.tests` got a wrong result, without an exception.
 - "broken rule": a violated property is described by one of the exercise's rules.
 - "name clash": the answer reuses a name that its base class needs.
+- "hidden test": a student's report says only that the answer fails a hidden test.
 """
 
 
@@ -81,6 +82,14 @@ class Grading(NamedTuple):
     """If the grader itself failed, the reason. The task then gets no score."""
     given: Sequence[str] = ()
     """The methods of a homework's other parts that ran in the teacher's version."""
+    called: Sequence[str] = ()
+    """If the homework has other parts, the methods that the tests and checks have called."""
+    extra_effects: Sequence[str] = ()
+    """If it has other parts, what the answer does and the teacher's doesn't: "sends a message"."""
+    has_raised: bool = False
+    """Whether a call of the answer raised an error, so that `extra_effects` may be incomplete."""
+    failed_tests: Sequence[str] = ()
+    """The descriptions of all unit tests that fail, if they were all run."""
     doubt: str = ""
     """If another part of the homework may be to blame for the failure, the reason."""
     is_about_later_parts: bool = False

@@ -105,15 +105,13 @@ def check_alone(
 
 
 def noting_teachers(exercise: Exercise, verdict: Feedback, given: Collection[str]) -> Feedback:
-    """Add to a verdict that it was reached with the teacher's version of some methods."""
-    if not given:
+    """Add to a verdict which of the teacher's `given` methods the check has run."""
+    if not (given := [name for name in given if name in verdict.grading.called]):
         return verdict
     mixture = f"your {_names(exercise.methods)} with the teacher's {_names(given)}"
     if verdict.ok:
         note = f"{mixture}, so that a mistake in another part costs no points here"
         return replace(verdict, coverage=(*verdict.coverage, note))
-    if not _has_run(verdict):
-        return verdict
     return replace(verdict, sentence=f"{verdict.sentence} This check ran {mixture}.")
 
 
@@ -130,7 +128,7 @@ def verdict_for_student(exercise: Exercise, answer: Answer, whole: Feedback) -> 
             if whole.property is not None:  # the run would say nothing about this part
                 return failed(f"This part can't be checked further without {note}.")
             notes.append(f"This test may also need {note}.")
-        elif not missing and {*other.methods} & {*borrowed}:
+        elif not missing and {*other.methods} & {*borrowed} & {*whole.grading.called}:
             notes.append(
                 f"This check also runs your answer to {other.name}, so a mistake there can make it "
                 "fail too, even one that the public tests of that part miss. Such a mistake costs "

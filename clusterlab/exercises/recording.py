@@ -26,6 +26,11 @@ CALLS_MAX = 20_000
 """The maximum number of distinct calls to record."""
 ASKED_AGAIN = 4_000
 """Roughly how many recorded calls are replayed to find out whether a field matters."""
+_EFFECTS = {
+    Send.__name__: "sends a message",
+    SetTimer.__name__: "sets a timer",
+    CancelTimer.__name__: "cancels a timer",
+}
 
 
 class Call(NamedTuple):
@@ -168,6 +173,16 @@ class Recorder:
         finally:
             self._inside = False
 
+    def effects_beyond(self, other: type[Any]) -> list[str]:
+        """The kinds of side effect that the recorded calls have, and another class never has."""
+        calls = [call for call in self.calls.values() if call.node is not None]
+        extra = {kind for call in calls for kind in _effects(self._answer, call, call.outcome)}
+        extra &= {*_EFFECTS.values(), *(f"changes `{name}`" for name in _field_names(other))}
+        for call in calls:
+            if extra:
+                extra -= _effects(other, call, _replay(other, call))
+        return sorted(extra)
+
     @property
     def has_raised(self) -> bool:
         """Whether any recorded call raised an exception."""
@@ -232,6 +247,24 @@ class Recorder:
 
 def _has_raised(call: Call) -> bool:
     return isinstance(call.outcome, _Raised)
+
+
+def _field_names(cls: type[Node]) -> tuple[str, ...]:
+    return cls._durable + cls._volatile
+
+
+def _effects(cls: type[Node], call: Call, outcome: Any) -> set[str]:
+    """The kinds of side effect in the outcome that a class had in a call."""
+    if isinstance(outcome, _Raised):
+        return set()
+    _, effects, (_, *values) = outcome
+    before, after = vars(call.node), zip(_field_names(cls), values, strict=True)
+    kinds = {f"changes `{name}`" for name, value in after if value != _field(before.get(name))}
+    return kinds | {words for kind, words in _EFFECTS.items() if kind in map(_kind, effects)}
+
+
+def _kind(effect: str) -> str:
+    return effect.partition("(")[0]
 
 
 def _acts_alike(other: type[Any], call: Call) -> bool:

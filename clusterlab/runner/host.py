@@ -15,7 +15,7 @@ from clusterlab.runner import sandbox
 from clusterlab.runner.codec import Codec, loaded_class
 from clusterlab.runner.connection import Connection
 from clusterlab.runner.protocol import ERROR, INPUT, RESET, VALUE, format_line, parse_line
-from clusterlab.runner.timeouts import describe_line, start_watchdog
+from clusterlab.runner.timeouts import HandlerTimeout, describe_line, start_watchdog
 
 ERROR_LENGTH_MAX = 1_000
 
@@ -111,4 +111,6 @@ def _describe(error: BaseException) -> tuple[str, str, str]:
     elif isinstance(error, ClusterlabError):
         name = ClusterlabError.__name__
     location = describe_line(*frames[-1]) if frames else ""
+    if isinstance(error, HandlerTimeout):  # it names the loop, and not a helper that the loop calls
+        location = str(error)
     return name, str(error)[:ERROR_LENGTH_MAX], location[:ERROR_LENGTH_MAX]

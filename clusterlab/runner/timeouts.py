@@ -61,18 +61,22 @@ def start_watchdog(*, cpu_time_only: bool = False) -> None:
     Args:
         cpu_time_only: Don't count the time that this process spends waiting, as for another one.
     """
-    last_call: FrameType | None = None
+    last_stack = set[FrameType]()
     ticks = 0
 
     def on_tick(frame: FrameType | None) -> None:
-        nonlocal last_call, ticks
+        nonlocal last_stack, ticks
         stack = _stack(frame)
         call = next((caller for caller in reversed(stack) if caller.f_code in _WATCHED), None)
-        ticks = ticks + 1 if call is not None and call is last_call else 0
-        last_call = call
+        lasting = [caller for caller in stack if caller in last_stack]
+        ticks = ticks + 1 if call in lasting else 0
+        last_stack = set(stack if call else ())
         if ticks >= TICKS_MAX:
-            last_call, ticks = None, 0
-            stuck = _innermost_user_frame(stack) or stack[0]
+            last_stack, ticks = set(), 0
+            # The function with the loop has lasted since the previous tick, unlike its helpers.
+            stuck = _innermost_user_frame(lasting) or _innermost_user_frame(stack)
+            if stuck is None:
+                raise HandlerTimeout("the code that calls your methods")
             code = stuck.f_code
             raise HandlerTimeout(describe_line(code.co_name, code.co_filename, stuck.f_lineno))
 

@@ -20,12 +20,13 @@ from clusterlab._authoring import handout
 from clusterlab._authoring.release import release
 from clusterlab.classroom.grading.checkers.exercise import check_answer
 from clusterlab.classroom.grading.grades import StudentWork
+from clusterlab.classroom.grading.scoring import _for_student
 from clusterlab.classroom.grading.submissions.cells import read_cells
 from clusterlab.classroom.grading.tasks.written import WrittenTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises import catalog, courses
-from clusterlab.exercises.feedback import Feedback
+from clusterlab.exercises.feedback import Feedback, Grading
 from clusterlab.exercises.hints import hints, with_help
 from clusterlab.exercises.source.answer_code import find_attempts
 from clusterlab.notebook.prediction import check_prediction
@@ -323,6 +324,101 @@ def test_part_2_can_call_the_teachers_part_1_but_never_reads_it(course, argument
     assert verdict.ok == (argument == "m.total"), verdict.sentence
     assert verdict.ok or "ZeroDivisionError" in verdict.sentence
     assert "secret_total" not in json.dumps(verdict.to_json())
+
+
+CHAT = """
+from clusterlab import Message, Node, volatile
+
+class Post(Message):
+    number: int
+
+class Chat(Node):
+    seen: int = volatile(0)
+    waiting: list[Post] = volatile([])
+
+    def ready(self, m) -> bool:
+        # BEGIN SOLUTION
+        return m.number == self.seen + 1
+        # END SOLUTION
+
+    def on_post(self, src, m):
+        # BEGIN SOLUTION
+        self.waiting.append(m)
+        while due := [post for post in self.waiting if self.ready(post)]:
+            self.waiting.remove(due[0])
+            self.seen += 1
+        # END SOLUTION
+"""
+CHAT_PARTS = """
+from clusterlab import Deliver
+from clusterlab.exercises import *
+from ds101.chat import Chat, Post
+
+node = lambda answer: answer("n1")
+ready = [MethodTest(f"post {n}", node, "ready", (Post(n),), expected=n == 1) for n in (1, 2, 3)]
+early = UnitTest("early", node, (Deliver("n2", Post(2)), Deliver("n2", Post(1))), (has(seen=2),))
+EXERCISES = (
+    Exercise("60/ready", Chat, ("ready",), tuple(ready), (), ""),
+    Exercise("60/post", Chat, ("on_post",), (early,), (), ""),
+)
+"""
+CHAT_ANSWER = """
+from ds101.chat import Chat
+
+class First(Chat):
+    def ready(self, m):
+        if m.number != self.seen + 1:
+            {if_early}
+        return False
+
+class Second(First):
+    def on_post(self, src, m):
+        {keyword} self.ready(m) == {is_ready}:
+            self.seen += {is_ready}
+"""
+
+
+@pytest.fixture
+def chat(course):
+    write_lab(course)
+    (course / "ds101" / "chat.py").write_text(CHAT)
+    (lab := course / "ds101" / "lab_60_chat").mkdir()
+    (lab / "exercises.py").write_text(CHAT_PARTS)
+    use_course(course)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+@pytest.mark.parametrize(
+    ("if_early", "doubt"),
+    [
+        ("self.waiting.append(m)", "changes `waiting`"),
+        ("self.seen += 5", "changes `seen`"),
+        ("self.waiting.apend(m)", "uses `waiting`"),
+        ("pass", ""),
+    ],
+)
+def test_a_part_is_in_doubt_if_another_does_more_than_the_teachers(if_early, doubt):
+    verdict = grade(CHAT_ANSWER.format(if_early=if_early, keyword="if", is_ready=True), "60/post")
+    assert not verdict.ok
+    assert doubt in verdict.grading.doubt
+    assert bool(doubt) != ("with the teacher's `ready`" in verdict.sentence)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+def test_a_report_names_only_code_that_has_run():
+    code = CHAT_ANSWER.format(if_early="return True", keyword="while", is_ready=False)
+    first = grade(code, "60/ready")
+    assert "teacher" not in first.sentence
+    assert first.grading.failed_tests == ["post 1", "post 2", "post 3"]
+    assert "on_post, line 12: `while self.ready(m)" in grade(code, "60/post").sentence
+
+
+def test_a_report_says_with_whose_parts_the_public_tests_pass():
+    public = Feedback("", True, "", grading=Grading(given=["ready"]))
+    sentence = _for_student(Feedback("", False, "Hidden."), public).sentence
+    assert sentence.startswith("With the teacher's `ready`, your answer passes the public tests")
 
 
 @pytest.mark.long

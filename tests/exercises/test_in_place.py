@@ -47,9 +47,13 @@ def test_a_hidden_function_is_restored():
 
 
 def test_an_infinite_loop_is_detected_by_counting_iterations(monkeypatch):
+    def helper():
+        for _ in range(997):
+            pass
+
     def loops(self, src, m):
         while True:
-            pass
+            helper()
 
     monkeypatch.setattr(timeouts, "IN_BROWSER", True)
     verdict = in_place.check_in_place(find_exercise("14/acceptor"), acceptor_that_accepts(loops))

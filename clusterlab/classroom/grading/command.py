@@ -17,7 +17,7 @@ from rich.progress import Progress, track
 
 from clusterlab.classroom.grading.checkers.mixed_clusters import fuzz_target_for
 from clusterlab.classroom.grading.checkers.pool import Request, cache_key, check_all
-from clusterlab.classroom.grading.grades import FAILS_HIDDEN, Grade, StudentWork
+from clusterlab.classroom.grading.grades import Grade, StudentWork
 from clusterlab.classroom.grading.marks import FILE as MARKS_FILE
 from clusterlab.classroom.grading.marks import MarksFile
 from clusterlab.classroom.grading.platforms.feedback import save_feedback
@@ -204,7 +204,7 @@ def _next_steps(
     yield f"Give students only their own page, and never {out / PRIVATE} or {MARKS_FILE}."
     if options.release_hidden_tests:
         yield "The students' pages and class.html now show the hidden tests that answers fail."
-    elif any(one.sentence == FAILS_HIDDEN for grade in grades for one in grade.tasks.values()):
+    elif any(one.failure_kind == "hidden test" for g in grades for one in g.tasks.values()):
         yield (
             f"Some answers fail only a hidden test, which {out / pages.FULL_SUMMARY} shows. To "
             "show it to the students after the deadline, add --release-hidden-tests."

@@ -14,7 +14,6 @@ LATE_PENALTY = "late penalty"
 """The name under which the penalty is listed with the tasks."""
 PASSED, ON_TIME = "Passed", "On time"
 ONLY_HIDDEN = "Fails only a hidden test"
-FAILS_HIDDEN = "Your answer passes the public tests, but fails a hidden test."
 
 
 class StudentWork(NamedTuple):
@@ -63,6 +62,8 @@ class StudentWork(NamedTuple):
     """The cells of each notebook, by its path in the download."""
     listed_name: str = ""
     """The student's name in the roster."""
+    listed_id: str = ""
+    """The student's ID in the roster."""
     canvas_upload: str = ""
     """The name in Canvas's download under which a report can be returned."""
     fingerprint: str = ""

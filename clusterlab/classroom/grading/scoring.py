@@ -11,7 +11,6 @@ from rich.progress import Progress
 
 from clusterlab.classroom.grading.checkers.pool import Request, cache_key, check_all
 from clusterlab.classroom.grading.grades import (
-    FAILS_HIDDEN,
     ONLY_HIDDEN,
     PASSED,
     Answer,
@@ -24,7 +23,7 @@ from clusterlab.classroom.grading.tasks.task import Candidate, Task, describe_la
 from clusterlab.classroom.grading.tasks.written import WrittenTask
 from clusterlab.core.display.words import join_with_and
 from clusterlab.exercises.courses import added
-from clusterlab.exercises.feedback import Feedback, failed
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.workspace.progress import parse_records
 
 
@@ -213,8 +212,17 @@ def _for_student(verdict: Feedback, public: Feedback | None) -> Feedback:
     if public is None or public.grading.unfinished:
         public = failed("Your answer didn't pass all tests. Run check_exercise for feedback.")
     elif public.ok:
-        public = failed(FAILS_HIDDEN)
+        subject = f"With {teachers}, your" if (teachers := _teachers(public)) else "Your"
+        sentence = f"{subject} answer passes the public tests, but fails a hidden test."
+        grading = Grading(given=public.grading.given)
+        public = failed(sentence, failure_kind="hidden test", grading=grading)
     return replace(public, mistake=verdict.mistake)
+
+
+def _teachers(public: Feedback) -> str:
+    """Name the teacher's methods that the public tests have run, or return ""."""
+    names = [f"`{name}`" for name in public.grading.given]
+    return f"the teacher's {join_with_and(names)}" if names else ""
 
 
 class _Outcome(NamedTuple):
@@ -256,7 +264,7 @@ def _doubt_about_parts(
         verdict is not None and verdict.grading.begun and not (verdict.ok or verdict.grading.doubt)
         for verdict in later_answers
     )
-    is_cleared = fails_with_own_later_part or outcome.for_student.sentence != FAILS_HIDDEN
+    is_cleared = fails_with_own_later_part or outcome.for_student.failure_kind != "hidden test"
     gradings = (_verdict(task, entry, known).grading for entry in _attempted(answers, known))
     doubts = (each.doubt for each in gradings if not (each.is_about_later_parts and is_cleared))
     return next(filter(None, doubts), "")
@@ -268,8 +276,14 @@ def _answer(task: Task, outcome: _Outcome) -> Answer:
     if verdict.ok:
         return Answer(task.points, PASSED, PASSED, task.code(candidate))
     private = [task.describe(verdict), verdict.mistake]
-    is_hidden = for_student.sentence == FAILS_HIDDEN
-    title = ONLY_HIDDEN if is_hidden else task.describe(for_student)
+    if for_student.failure_kind == "hidden test":
+        teachers = _teachers(for_student)
+        title = f"{ONLY_HIDDEN}, with {teachers}" if teachers else ONLY_HIDDEN
+    else:
+        title = task.describe(for_student)
+    failed_tests = (f"“{name}”" for name in verdict.grading.failed_tests)
+    if not verdict.mistake and (also := [name for name in failed_tests if name not in private[0]]):
+        private.append(f"Also fails {join_with_and(also)}.")
     if task.test_points():
         passed = join_with_and([f"“{name}”" for name in verdict.grading.parts] or ["no test"])
         private.append(f"Earns points for {passed}.")

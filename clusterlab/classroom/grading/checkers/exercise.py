@@ -157,4 +157,9 @@ def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> Fee
     if not is_public:
         return verdict_on_part(exercise, source, only, partial(_check_class, source))
     given = tuple(request.get("given", ()))
-    return noting_teachers(exercise, _check_class(source, exercise, given, only).verdict, given)
+    verdict, answer, _ = _check_class(source, exercise, given, only)
+    own = borrowed_methods(exercise, answer) if answer else ()
+    teachers = {*given, *methods_of_other_parts(exercise)} - {*own}
+    ran = [name for name in verdict.grading.called if name in teachers]
+    verdict = replace(verdict, grading=verdict.grading._replace(given=ran))
+    return noting_teachers(exercise, verdict, ran)

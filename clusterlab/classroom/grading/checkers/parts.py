@@ -2,8 +2,9 @@
 
 `exercises/parts.py` checks a failing part again with the teacher's version of the other parts. That
 failure is the part's own, unless the part needs something that only the student's version does,
-such as updating a field that the student added. Then the failure of the whole class counts if the
-other parts are shown to work. Otherwise, the parts can't be told apart.
+such as updating a field that the student added, or one that the teacher's version leaves alone.
+Then the failure of the whole class counts if the other parts are shown to work. Otherwise, the
+parts can't be told apart.
 """
 
 import ast
@@ -12,9 +13,11 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from types import CodeType
 from typing import NamedTuple
 
 from clusterlab.core.display.words import join_with_and
+from clusterlab.exercises.called_methods import methods_by_code
 from clusterlab.exercises.evaluation import test_named_in
 from clusterlab.exercises.exercise import Answer, Exercise
 from clusterlab.exercises.feedback import Feedback
@@ -87,7 +90,7 @@ class _Failure:
             for part in written:
                 if self.check(part, (), "").verdict.sentence == self.alone.sentence:
                     return _in_doubt(self.alone, f"It fails for the same reason as {part.name}")
-        if not (need := self._need()) or self._fails_without(others):
+        if not (need := self._need(written)) or self._fails_without(others):
             return own
         missing = [part.name for part in other_parts(exercise) if part not in written]
         suspects = [part.name for part in written if not self._is_cleared(part)]
@@ -98,7 +101,7 @@ class _Failure:
         unwritten = {*missing} & {*later_parts(exercise)}
         return _in_doubt(self.whole, reason, is_about_later_parts={*suspects} <= unwritten)
 
-    def _need(self) -> str:
+    def _need(self, written: Iterable[Exercise]) -> str:
         """Why the teacher's methods may have caused the failure, as the start of a sentence."""
         if fields := self._shared_fields(methods_of_other_parts(self.exercise)):
             names = join_with_and([f"`{name}`" for name in fields])
@@ -106,7 +109,20 @@ class _Failure:
         test = test_named_in(self.exercise, self.alone) if self.given else ""
         if test and self.check(self.exercise, (), test).verdict.ok:
             return "It passes one of the tests only with"
+        for part in written:
+            if {*part.methods} & {*self.alone.grading.called} and (effects := self._effects(part)):
+                return f"Unlike the teacher's, another part {effects}, so this one may rely on"
         return ""
+
+    def _effects(self, part: Exercise) -> str:
+        """What the student's version of another part does, and the teacher's version doesn't."""
+        verdict = self.check(part._replace(checks=()) if part.tests else part, (), "").verdict
+        effects = [*verdict.grading.extra_effects]
+        if not effects and verdict.grading.has_raised:
+            used = _Code(self.source).attributes(part.methods, self.exercise.methods)
+            unused = {*part.base._durable, *part.base._volatile} - _names_used_by(part)
+            effects = [f"uses `{name}`" for name in sorted(used & unused)]
+        return join_with_and(effects) if effects else ""
 
     def _shared_fields(self, others: Iterable[str]) -> list[str]:
         """The student's own fields that this part uses, and that another part does or might."""
@@ -150,6 +166,18 @@ def _in_doubt(verdict: Feedback, reason: str, *, is_about_later_parts: bool = Fa
     )
     grading = verdict.grading._replace(doubt=doubt, is_about_later_parts=is_about_later_parts)
     return replace(verdict, grading=grading)
+
+
+def _names_used_by(part: Exercise) -> set[str]:
+    """The names in the teacher's version of a part, and in the methods that it calls."""
+    codes = {name: code for code, name in methods_by_code(part.base).items()}
+    found, waiting = set[str](), [codes[name] for name in part.methods if name in codes]
+    while waiting:
+        code = waiting.pop()
+        waiting += [codes[name] for name in {*code.co_names} - found if name in codes]
+        waiting += [nested for nested in code.co_consts if isinstance(nested, CodeType)]
+        found.update(code.co_names)
+    return found
 
 
 class _Code:

@@ -9,6 +9,7 @@ import dataclasses
 import gc
 import inspect
 import sys
+import traceback
 import types
 from collections.abc import Iterator, KeysView, Mapping, ValuesView
 from collections.abc import Set as AbstractSet
@@ -33,7 +34,7 @@ from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.runner.codec import describe
 from clusterlab.runner.host import Host, Server
 from clusterlab.runner.importer import MemoryImporter, register_source
-from clusterlab.runner.timeouts import must_terminate
+from clusterlab.runner.timeouts import describe_line, must_terminate
 
 COURSE_ROOT = "/student-version"
 """The folder in which the modules of a lecturer's own course appear to be."""
@@ -100,8 +101,8 @@ class AnswerHost(Host):
     ) -> list[Any]:
         """Like `call_method`, but stop at the first call of a given method that has no outcome.
 
-        The reply starts with that method's index, and has its arguments in place of the result. If
-        the call has finished, the reply starts with None.
+        The reply starts with that method's index. In place of the result, it has the arguments and
+        the line that makes the call. If the call has finished, the reply starts with None.
         """
         node = _new_node(self._answer, config)
         fields, pending = self._restore(node, fields), iter(outcomes)
@@ -109,7 +110,8 @@ class AnswerHost(Host):
         def given(index: int, /, *positional: Any, **named: Any) -> Any:
             nonlocal fields
             if (outcome := next(pending, None)) is None:
-                raise _GivenCall([index, *_reply([list(positional), named], node, fields)])
+                call = [list(positional), named, _students_line()]
+                raise _GivenCall([index, *_reply(call, node, fields)])
             fields = self._restore(node, outcome[1])  # the checker has the effects up to here
             return outcome[0]
 
@@ -172,6 +174,14 @@ class AnswerHost(Host):
 
 class _GivenCall(BaseException):
     """Stops the student's method at a call that the checker has to make."""
+
+
+def _students_line() -> str:
+    """Describe the innermost line of the student's cells that is running, or return ""."""
+    for frame, number in traceback.walk_stack(sys._getframe()):
+        if frame.f_globals is vars(sys.modules["__main__"]):
+            return describe_line(frame.f_code.co_name, frame.f_code.co_filename, number)
+    return ""
 
 
 def _run_method(node: Node, name: str, arguments: list[Any] | None) -> Any:

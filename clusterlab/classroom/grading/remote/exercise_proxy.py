@@ -7,6 +7,7 @@ to the sandbox, and gets back the changed fields and the effects.
 import inspect
 import json
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
@@ -172,21 +173,25 @@ class AnswerSandbox(Sandbox):
         start = copy_value(_config_and_fields(node, type(node)))
         outcomes: list[Any] = []
         inputs: list[int] = []
-        while len(outcomes) <= GIVEN_CALLS_MAX:
-            ask = partial(_repeat_input, node, inputs, count())
-            reply = self._call("call_with_given", name, *start, arguments, outcomes, ask=ask)
-            try:
-                given, *rest = reply
-                value = _apply(node, rest)
-                if given is None:
-                    return value
-                method = getattr(node, self._given[given])
-                positional, named = value
-            except MALFORMED as error:
-                raise SandboxBrokenError(GARBLED) from error
-            result = method(*positional, **named) if callable(method) else method
-            outcomes.append(copy_value([result, _config_and_fields(node, type(node))[1]]))
-        raise NodeError(f"Your code doesn't terminate in {name}. Look for an infinite loop.")
+        lines = Counter[str]()
+        with suppress(HandlerTimeout):  # the watchdog here sees none of the student's code
+            while len(outcomes) <= GIVEN_CALLS_MAX:
+                ask = partial(_repeat_input, node, inputs, count())
+                reply = self._call("call_with_given", name, *start, arguments, outcomes, ask=ask)
+                try:
+                    given, *rest = reply
+                    value = _apply(node, rest)
+                    if given is None:
+                        return value
+                    method = getattr(node, self._given[given])
+                    positional, named, line = value
+                    lines[str(line)[:ERROR_LENGTH_MAX] or name] += 1
+                except MALFORMED as error:
+                    raise SandboxBrokenError(GARBLED) from error
+                result = method(*positional, **named) if callable(method) else method
+                outcomes.append(copy_value([result, _config_and_fields(node, type(node))[1]]))
+        loop = max(lines, key=lines.__getitem__, default=name)
+        raise NodeError(f"Your code doesn't terminate in {loop}. Look for an infinite loop.")
 
     def function_proxy(self) -> Callable[..., Any]:
         """Build a proxy for the student's function. `loaded` must have the key "function"."""

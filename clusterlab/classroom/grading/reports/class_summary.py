@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter
 
-from clusterlab.classroom.grading.grades import FAILS_HIDDEN, ONLY_HIDDEN, Grade, StudentWork
+from clusterlab.classroom.grading.grades import ONLY_HIDDEN, Grade, StudentWork
 from clusterlab.classroom.grading.reports.mistakes import Group, groups_of
 from clusterlab.classroom.grading.reports.pages import (
     FULL_SUMMARY,
@@ -163,7 +163,7 @@ def _example_html(group: Group, outcome: str, *, is_private: bool) -> Markup:
         return Markup()
     verdict = min(verdicts, key=lambda one: (one.trace is None, len(one.trace or ())))
     example = verdict.explanation if verdict.trace is not None else verdict.sentence
-    is_new = example.rstrip(".") not in outcome and example != FAILS_HIDDEN
+    is_new = example.rstrip(".") not in outcome and verdict.failure_kind != "hidden test"
     replay = counterexample_html(verdict)
     return (html(t"<p>For example: {prose_html(example)}</p>") if is_new else Markup()) + (
         replay and html(t"<details><summary>Replay the counterexample</summary>{replay}</details>")

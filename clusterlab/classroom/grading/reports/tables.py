@@ -47,7 +47,7 @@ def grade_rows(grades: Sequence[Grade]) -> list[list[str]]:
                 "late" if grade.work.late else "",
                 f"{grade.total:g}" if grade.has_total else "",
                 *(grade.shown(name) for name in tasks),
-                grade.work.id,
+                grade.work.id or grade.work.listed_id,
                 excerpt(" ".join(grade.work.problems)),
             ]
             for grade in grades

@@ -123,6 +123,8 @@ def read_class(
             if group is not None:
                 work = work._replace(group=group.name, authors=group.members)
             row = rows.get(student)
+            if roster is not None and row is not None and row in listed:
+                work = work._replace(listed_id=printable(roster.student(row).id))
             works.append(work._replace(roster_row=row, listed_name=listed.get(row, "")))
             if not work.is_ambiguous:
                 assigned.warnings += _merges(label, files[student])
