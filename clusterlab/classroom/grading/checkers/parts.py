@@ -107,7 +107,8 @@ class _Failure:
             names = join_with_and([f"`{name}`" for name in fields])
             return f"For {names}, it may rely on"
         test = test_named_in(self.exercise, self.alone) if self.given else ""
-        if test and self.check(self.exercise, (), test).verdict.ok:
+        may_pass = test and test != test_named_in(self.exercise, self.whole)
+        if may_pass and self.check(self.exercise, (), test).verdict.ok:
             return "It passes one of the tests only with"
         for part in written:
             if {*part.methods} & {*self.alone.grading.called} and (effects := self._effects(part)):
