@@ -111,6 +111,7 @@ from clusterlab.check.vacuity import (
     require_all_applicable,
     require_any_applicable,
 )
+from clusterlab.check.verdict import Evidence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import CorruptDisk
 from clusterlab.core.history import Invoke
@@ -309,12 +310,18 @@ def _explore(
     watch = SharedStateWatch(nodes if check_determinism else ())
     report = search.run(requests, bounds.after)
     report.has_properties = bool(properties)
+    report.liveness = tuple(prop.name for prop in model.properties if prop.kind == "eventually")
     report.assumptions = explored_assumptions(bounds, model.faults)
     if report.verdict not in ("violated", "reached"):
         report.not_covered += tuple(_unexplored_faults(model, nodes))
         report.set_network_readers = evaluator.message_readers() if rules.network.redelivers else ()
         checked = () if step_table.was_clock_read else goals
         report.not_covered += tuple(_unchecked_liveness(model, checked))
+        is_complete = report.verdict == "holds" and not one_order
+        states = Evidence(
+            "violation", "complete" if is_complete else "up to a limit", report.states, "state"
+        )
+        report.evidence += (states, states._replace(sought="deadlock")) if checked else (states,)
     if report.trace is not None and not model.faults.loses_messages and not delay_max_ms:
         report.remark = _describe_early_timer(report.trace)
     if report.verdict == "holds":

@@ -109,7 +109,7 @@ def _add_output_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--pairs",
         action="store_true",
-        help="show all statistics, including which features were tested with which faults",
+        help="show all statistics, including the faults, and which features were tested with which",
     )
     parser.add_argument("--json", action="store_true", help="print only the report, as JSON")
     parser.add_argument(
@@ -129,6 +129,7 @@ def run(options: argparse.Namespace) -> int:
     """Fuzz the protocol and print the report."""
     from clusterlab.cli.check_search import is_deep, search
     from clusterlab.fuzz import targets
+    from clusterlab.fuzz.report import details_of, verdict_of
 
     if options.seed is not None:
         sys.stderr.write(
@@ -156,20 +157,19 @@ def run(options: argparse.Namespace) -> int:
     is_brief = is_deep(options) and bool(targets.user_class(options.what)) and not options.pairs
     text, color = _verdict(report, lab, is_brief=is_brief)
     if options.pairs:
-        text += f"\n{report.coverage_table()}"
+        text += f"\n{details_of(report)}"
     is_ok = report.ok and not (lab and lab.is_violation)
     trace = lab.result.trace if lab else report.trace
-    headline, _, rest = text.partition("\n")
     # Let the terminal wrap long lines, so that commands in the report can still be copied.
-    console.print(f"[{color}]{escape(headline)}[/]\n{escape(rest)}", soft_wrap=True)
+    console.print(_colored(text, color), soft_wrap=True)
     saved = None
     if report.run is not None:
         saved = _follow_up(options, report, report.run, console)
     elif trace is not None and options.save is not None:
         saved = trace.save(options.save / f"{file_name(options.what)}-model.jsonl")
         console.print(f"The trace of the counterexample is in {saved}", markup=False)
-    if is_ok and not is_brief and console.is_terminal:  # the first line may have scrolled away
-        console.print(f"[{color}]{escape(headline)}[/]", soft_wrap=True)
+    if is_ok and not is_brief and console.is_terminal:  # the first lines may have scrolled away
+        console.print(_colored(verdict_of(report), color), soft_wrap=True)
     if options.json:
         result = {**report.as_json(), "trace": None if saved is None else str(saved)}
         result |= {"ok": is_ok, "variants": options.variants}
@@ -179,6 +179,11 @@ def run(options: argparse.Namespace) -> int:
     if report.interrupted:
         return INTERRUPTED
     return 0 if is_ok else FAILED
+
+
+def _colored(text: str, color: str) -> str:
+    headline, newline, rest = text.partition("\n")
+    return f"[{color}]{escape(headline)}[/]{newline}{escape(rest)}"
 
 
 def _follow_up(
@@ -203,7 +208,7 @@ def _follow_up(
 
 def _verdict(report: FuzzReport, lab: LabFinding | None, *, is_brief: bool) -> tuple[str, str]:
     """Return the text of the report, and the color of its first line."""
-    from clusterlab.fuzz.report import has_untested_lines, in_brief, without_statistics
+    from clusterlab.fuzz.report import has_untested_lines, in_brief, verdict_of, without_statistics
 
     if lab is not None and lab.is_violation:
         found = lab.result
@@ -211,11 +216,11 @@ def _verdict(report: FuzzReport, lab: LabFinding | None, *, is_brief: bool) -> t
         return f"{headline}\n  {found.explanation}\n{found.story or ''}", "bold red"
     text = in_brief(report) if is_brief else without_statistics(report)
     if lab is not None:
-        headline = text.partition("\n")[0]
         return (
-            f"DIFFERS FROM THE LAB: it fails a test of exercise {lab.exercise}. {headline}\n"
+            f"DIFFERS FROM THE LAB: it fails a test of exercise {lab.exercise}.\n"
             f"{lab.result.explanation}\nThe check can't tell whether this difference is safe. "
-            "Ask yourself what the lab's rule prevents, and what prevents that in your class."
+            "Ask yourself what the lab's rule prevents, and what prevents that in your class.\n"
+            f"{verdict_of(report)}"
         ), "yellow"
     if report.violation is not None:
         return text, "bold red"

@@ -5,11 +5,12 @@ import re
 import sys
 from pathlib import Path
 
+from clusterlab.check.verdict import Kind
 from clusterlab.cli.exit_codes import FAILED, INTERRUPTED
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.files.text import explain_write_errors, file_name
 from clusterlab.fuzz import targets
-from clusterlab.fuzz.assumptions import FailingRun, Kind, Row, search_assumptions
+from clusterlab.fuzz.assumptions import FailingRun, Row, search_assumptions
 from clusterlab.views import save_html
 
 FOLDER = Path("counterexamples")

@@ -10,8 +10,8 @@ from typing import Literal, NamedTuple, TypeAlias
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model
 from clusterlab.check.model.weakening import Chain, Weakening, weakenings
-from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.check.search.report import ProgressReporter, Report
+from clusterlab.check.verdict import Kind
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.faults import Link
 from clusterlab.core.result import Result, Violation
@@ -21,12 +21,11 @@ from clusterlab.fuzz.early_faults import run_with_early_faults
 from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import model_for_seed
-from clusterlab.fuzz.report import FuzzReport, Progress
+from clusterlab.fuzz.report import FuzzReport, Progress, verdict_of
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, ShrunkSchedule, shrink_run
 from clusterlab.replay.replicas import table
 
-Kind: TypeAlias = Literal["safety", "progress"]
 AnswerName: TypeAlias = Literal["needed", "not in this search", "can't tell", "no property"]
 FailingRun: TypeAlias = Report | Counterexample | ShrunkSchedule
 
@@ -106,17 +105,18 @@ class AssumptionsReport(Result):
 
     def headline(self) -> str:
         """Return the verdict on the model as it was declared, and why there may be no table."""
-        assumptions = f"Assumptions: {self.declared.assumptions}."
         if self.violation is not None:
+            is_progress = _kind_of(self.property, self.declared.fuzzed) == "progress"
+            claim = self.declared.progress if is_progress else self.declared.safety
             return (
-                f"VIOLATED even as declared: {self.property}. {assumptions}\n"
+                f"VIOLATED even as declared: {self.property}. Assumptions: {claim.assumptions}.\n"
                 f"  {self.explanation}\n"
                 "No assumption was dropped. Fix the algorithm, or assume more."
             )
         if not self.declared.ok:
             return f"{self.declared}\nNo assumption was dropped, because that isn't a pass."
         verdict = "INTERRUPTED, so the table is incomplete. " if self.interrupted else ""
-        return f"{verdict}As declared, no property was violated. {assumptions}"
+        return f"{verdict}As declared, no property was violated.\n{verdict_of(self.declared)}"
 
     def notes(self) -> list[str]:
         """Return what a reader must know to interpret the table."""
@@ -270,9 +270,9 @@ class _Searcher:
             reason = f"{report.property} is violated before progress can be checked."
         elif not report.ok:
             reason = str(report).partition(" Assumptions: ")[0]
-        elif kind == "progress" and report.liveness_seeds == 0:
+        elif kind == "progress" and not report.progress.evidence:
             reason = "No run checked liveness. Use more runs."
-        elif kind == "safety" and not any(map(_has_safety_property, report.fuzzed)):
+        elif kind == "safety" and not report.safety.has_property:
             return Answer("no property")
         else:
             return Answer("not in this search")
@@ -299,14 +299,6 @@ def _only(kind: Kind, model: Model) -> Model:
     """Keep one kind of property. An exception in a handler still fails a run."""
     properties = tuple(prop for prop in model.properties if _kind_of(prop.name, [model]) == kind)
     return replace(model, properties=properties, spec=model.spec if kind == "safety" else None)
-
-
-def _has_safety_property(model: Model) -> bool:
-    return (
-        any(prop.kind in ("always", "step") for prop in model.properties)
-        or model.spec is not None
-        or any(map(has_replica_state, model.servers()))
-    )
 
 
 def _kind_of(name: str | None, models: Sequence[Model]) -> Kind | None:

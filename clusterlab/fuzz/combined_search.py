@@ -73,7 +73,7 @@ def deep_search(
     random time would come.
 
     Checking liveness doubles a run's cost, so most runs skip it if a client operation succeeds soon
-    after the faults stop. The report then says how many seeds checked it. Disk faults, if you allow
+    after the faults stop. The report says how many runs waited for it. Disk faults, if you allow
     them, occur only in the runs with random faults, which are one in eight.
 
     Args:
@@ -143,6 +143,7 @@ def deep_search(
             return []
         passed.extend(results)
         report.untested = more.untested
+        report.evidence += more.evidence
         report.interrupted, report.not_covered = more.interrupted, builder.not_covered(passed)
         return results
 
@@ -205,10 +206,11 @@ def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates)
     """Add the results of the model checks to the report, and return what they left out."""
     states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
     try:
-        report.models, report.counterexample, unexplored = check_models(models, states)
+        report.models, report.counterexample, unexplored, evidence = check_models(models, states)
+        report.evidence += evidence
         if report.counterexample is None:
             moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
-            lines, report.counterexample, _ = check_prepared_states(models, moments, states // 2)
+            lines, report.counterexample, *_ = check_prepared_states(models, moments, states // 2)
             report.models += lines
     except KeyboardInterrupt:
         report.interrupted = True

@@ -32,6 +32,7 @@ from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.budgets import describe_budget
 from clusterlab.check.search.report import Report
+from clusterlab.check.verdict import Evidence
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import LimitReached, NodeError, ScenarioError
 from clusterlab.core.faults import Link, Skew
@@ -71,6 +72,7 @@ class ModelChecks(NamedTuple):
     """A summary of each model, or the reason why there are none."""
     counterexample: Report | None = None
     not_covered: tuple[str, ...] = ()
+    evidence: tuple[Evidence, ...] = ()
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
@@ -92,7 +94,7 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     quick = _check_more_crashes(model, further, further_states, one_order=True)
     if quick.counterexample is not None:
         return quick
-    lines = list(quick.lines)
+    lines, evidence = list(quick.lines), quick.evidence
     may_rise = not (has_own_bounds or _timing_assumption(smallest.faults))
     queue = list(all_bounds)
     while queue:
@@ -113,6 +115,7 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
         lines.append(f"{title}: {_outcome(report)}{remark}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
+        evidence += _as_one_model(report)
         if bounds.crashes and bounds in all_bounds:
             is_finished = report.verdict == "holds"
         states_max -= min(report.states, share)
@@ -122,9 +125,14 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
         elif may_rise and others == queue and report.verdict == "holds":
             queue += _with_more_timers(bounds) if report.states < states_max else ()
     if further and not is_finished:
-        return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(further[0]))
+        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence)
     checks = _check_more_crashes(model, further, further_states, one_order=False)
-    return checks._replace(lines=(*lines, *checks.lines))
+    return checks._replace(lines=(*lines, *checks.lines), evidence=evidence + checks.evidence)
+
+
+def _as_one_model(report: Report) -> tuple[Evidence, ...]:
+    """Count a search as one bounded model, since the states of different searches overlap."""
+    return tuple(each._replace(number=1, unit="bounded model") for each in report.evidence)
 
 
 def _has_reached_timers(report: Report, bounds: Bounds) -> bool:
@@ -160,20 +168,22 @@ def _check_more_crashes(
 ) -> ModelChecks:
     """Search with more and more crashes, until a search doesn't finish."""
     lines = []
+    evidence: tuple[Evidence, ...] = ()
     for bounds in all_bounds:
         title = _title(len(model.servers()), bounds) + (", one order of steps" if one_order else "")
         try:
             report = _search(model, bounds, max(1, states_max), one_order=one_order)
         except ScenarioError as error:
             lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
-            return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(bounds))
+            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds), evidence)
         lines.append(f"{title}: {_outcome(report)}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
+        evidence += _as_one_model(report)
         if report.verdict != "holds":
-            return ModelChecks(tuple(lines), not_covered=_unfinished_crashes(bounds))
+            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds), evidence)
         states_max -= report.states
-    return ModelChecks(tuple(lines))
+    return ModelChecks(tuple(lines), evidence=evidence)
 
 
 def _unfinished_crashes(bounds: Bounds) -> tuple[str]:
@@ -236,9 +246,8 @@ def check_prepared_states(
         return ModelChecks()
     depths, states = [report.depth for report in reports], sum(r.states for r in reports)
     title = f"{pluralize(len(reports), 'prepared state')}, 1 timer, up to 1 restart"
-    return ModelChecks(
-        (f"{title}: no violation up to depth {min(depths)} to {max(depths)} ({states:,} states)",)
-    )
+    reach = f"up to depth {min(depths)} to {max(depths)} ({states:,} states)"
+    return ModelChecks((f"{title}: no safety violation {reach}",))
 
 
 def _with_shrunk_trace(report: Report, world: World, model: Model) -> Report:
@@ -398,7 +407,9 @@ def _outcome(report: Report) -> str:
     if report.verdict == "violated":
         return f"{report.property} is violated"
     if report.verdict == "holds":
-        return f"no violation in all {report.states:,} states"
+        return f"no safety violation in all {report.states:,} states"
     if not report.depth:
-        return f"no violation in {report.states:,} of the ways to start (not finished)"
-    return f"no violation up to depth {report.depth} ({report.states:,} states, not finished)"
+        return f"no safety violation in {report.states:,} of the ways to start (not finished)"
+    return (
+        f"no safety violation up to depth {report.depth} ({report.states:,} states, not finished)"
+    )

@@ -16,8 +16,17 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import has_replica_state
-from clusterlab.check.search.report import ProgressReporter, Report, with_assumptions
+from clusterlab.check.search.report import ProgressReporter, Report
 from clusterlab.check.vacuity import describe_vacuous, require_all_applicable
+from clusterlab.check.verdict import (
+    ONLY_PROGRESS,
+    Claim,
+    Evidence,
+    Kind,
+    progress_line,
+    safety_line,
+    with_assumptions,
+)
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import SET_ORDER_HINT, ScenarioError
 from clusterlab.core.result import Result, Violation
@@ -135,8 +144,8 @@ class FuzzReport(Result):
     """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
-    liveness_seeds: int | None = field(default=None, repr=False, kw_only=True)
-    """The number of seeds that checked liveness, or None if no seed skipped it.
+    evidence: tuple[Evidence, ...] = field(default=(), repr=False, kw_only=True)
+    """What was searched without finding a violation. See `clusterlab.check.verdict`.
 
     :meta private:
     """
@@ -147,7 +156,7 @@ class FuzzReport(Result):
     """
     _was_idle: bool = field(default=False, repr=False, kw_only=True)
     _variant_runs: int = field(default=0, repr=False, kw_only=True)
-    _has_properties: bool = field(default=True, repr=False, kw_only=True)
+    _has_safety_property: bool = field(default=True, repr=False, kw_only=True)
 
     @builtins.property
     def _missed_the_work(self) -> bool:
@@ -185,15 +194,34 @@ class FuzzReport(Result):
     @builtins.property
     def assumptions(self) -> str:
         """The system models of the runs. One in which fewer properties were checked says so."""
-        checked: dict[str, set[str]] = {}
-        for model in self.fuzzed:
-            names = checked.setdefault(model.faults.assumptions(), set())
-            names.update(prop.name for prop in model.properties if prop.kind != "sometimes")
-            names.update([LINEARIZABLE] if model.spec else [])
-        every = set().union(*checked.values())
-        return "; or ".join(
-            phrase if names == every else f"{phrase} (only for some properties)"
-            for phrase, names in checked.items()
+        return _assumptions(self.fuzzed, ("safety", "progress"))
+
+    @builtins.property
+    def safety(self) -> Claim:
+        """What the search may claim about safety.
+
+        :meta private:
+        """
+        return self._claim("safety")
+
+    @builtins.property
+    def progress(self) -> Claim:
+        """What the search may claim about progress.
+
+        :meta private:
+        """
+        return self._claim("progress")
+
+    def _claim(self, kind: Kind) -> Claim:
+        liveness = {name for model in self.fuzzed for name in _property_names(model, "progress")}
+        violated = {violation.property for violation in self.violations} | {self.property}
+        is_progress = kind == "progress"
+        return Claim.of(
+            kind,
+            _assumptions(self.fuzzed, (kind,)),
+            self.evidence,
+            has_property=bool(liveness) if is_progress else self._has_safety_property,
+            is_violated=any((name in liveness) == is_progress for name in violated - {None}),
         )
 
     @builtins.property
@@ -271,12 +299,26 @@ class FuzzReport(Result):
         """Return the verdict, the violated properties, and the statistics of all seeds."""
         return "\n".join([*self._findings(), *self._statistics()])
 
+    def _verdict(self, headline: str | None) -> str:
+        """Add the assumptions to a headline, and the two claims if nothing casts doubt on them."""
+        safety, progress = self.safety, self.progress
+        if self._violates_only_progress():
+            return with_assumptions(headline or "", progress.assumptions)
+        if not replace(self, interrupted=False).ok:
+            return with_assumptions(headline or "", self.assumptions)
+        claims = [safety_line(safety), progress_line(progress, safety)]
+        return "\n".join([headline, *claims] if headline else claims)
+
+    def _violates_only_progress(self) -> bool:
+        return self.progress.is_violated and not self.safety.is_violated
+
     def _findings(self) -> list[str]:
-        lines = [with_assumptions(self._headline(), self.assumptions)]
+        lines = [self._verdict(self._headline())]
         for violation in self.violations:
             total = pluralize(self.seeds, "seed", commas=True)
             seeds = f"{violation.seeds:,} of {total}, first at seed {violation.first_seed}"
             lines.append(f"  {violation.property} ({seeds}): {_truncate(violation.explanation)}")
+        lines += [ONLY_PROGRESS] if self._violates_only_progress() else []
         lines += [f"Determinism problem: {text}" for text in self.determinism_problems]
         if self.run is not None and not self.run.violations:
             lines.append(f"Seed {self.run.seed} passed when it was run again. {SET_ORDER_HINT}")
@@ -292,8 +334,6 @@ class FuzzReport(Result):
         for gap in self.not_covered:
             period = "" if "\n" in gap else "."
             lines.append(f"Not covered: {gap}{period}")
-        if faults := _format_counts(self._injected_faults()):
-            lines.append(f"Faults injected: {faults}.")
         if operations := _format_counts(self.operations):
             lines.append(f"Operations: {operations}.")
         lines += self.totals.lines()
@@ -306,12 +346,24 @@ class FuzzReport(Result):
                 "Lines never executed (sampling 1 seed in 10): "
                 f"{_first_items(self.unexecuted_lines)}."
             )
+        further = _run_count(self) + self._variant_runs - self.seeds
+        more = f", and then {pluralize(further, 'more run', commas=True)}" if further else ""
         lines.append(
             f"Ran {pluralize(self.seeds, 'seed')} and {self.events:,} events in {self.seconds:.1f} "
-            f"s ({_format_rate(self.seeds_per_s)})."
+            f"s ({_format_rate(self.seeds_per_s)}){more}."
         )
         if self.seeds_by_worker:
             lines.append(self._speedup_line())
+        if self.models:
+            lines += ["Model checking:", *(f"  {model}" for model in self.models)]
+        if self.counterexample is not None:
+            lines += filter(None, [str(self.counterexample.story()), self.counterexample.remark])
+        return lines
+
+    def _details(self) -> list[str]:
+        lines = []
+        if faults := _format_counts(self._injected_faults()):
+            lines.append(f"Faults injected: {faults}.")
         if self.situation_runs:
             runs = pluralize(self.situation_runs, "more run")
             lines.append(f"Prepared situations: {runs} with one precise fault found no violation.")
@@ -327,10 +379,6 @@ class FuzzReport(Result):
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
-        if self.models:
-            lines += ["Model checking:", *(f"  {model}" for model in self.models)]
-        if self.counterexample is not None:
-            lines += filter(None, [str(self.counterexample.story()), self.counterexample.remark])
         return lines
 
     def _injected_faults(self) -> dict[str, int]:
@@ -373,7 +421,8 @@ class FuzzReport(Result):
         """The pairs of features and faults that never occurred in the same run."""
         return [pair for pair in pairs_of(self.faults_and_features) if pair not in self.pair_counts]
 
-    def _headline(self) -> str:
+    def _headline(self) -> str | None:
+        """Say what went wrong, or what limits the result. A plain pass needs no headline."""
         seeds = pluralize(self.seeds, "seed", commas=True)
         done = seeds if self.seeds_max is None else f"{self.seeds:,} of {self.seeds_max:,}"
         when = "before the end of the search" if self.seeds == self.seeds_max else f"after {done}"
@@ -407,26 +456,23 @@ class FuzzReport(Result):
                 f"INCONCLUSIVE: nothing was violated in {seeds}, but every fault hit an idle "
                 f"cluster.{suffix}\nGive the clients more work, or lower `fault_phase_ms`."
             )
-        if not self._has_properties:
-            return f"Nothing failed in {seeds}, but the model has no properties to check.{suffix}"
         if self.untested:
             return (
-                f"PARTLY TESTED: no property was violated in {seeds}, but some of your code never "
-                f"ran.{suffix}\nThese lines never ran: {', '.join(self.untested)}."
+                f"PARTLY TESTED: nothing was violated, but some of your code never ran.{suffix}\n"
+                f"These lines never ran: {', '.join(self.untested)}."
             )
-        if self.liveness_seeds is not None:
-            some = f"only {self.liveness_seeds:,} of them"
-            checked = f"checked in {some}" if self.liveness_seeds else "not checked"
-            return f"No property was violated in {seeds}, but liveness was {checked}.{suffix}"
-        if self.interrupted:
-            return f"No property was violated in {seeds}.{suffix}"
-        return f"All properties HELD in {'all ' if self.seeds > 1 else ''}{seeds}."
+        return suffix.strip() or None
 
     def as_json(self) -> dict[str, Any]:
-        """The report without its trace, for `--json`. Each key is the name of an attribute."""
+        """The report without its trace, for `--json`. Each key is the name of an attribute.
+
+        The keys `safety` and `progress` each have a result, its assumptions, and what was searched.
+        """
         return {
             "ok": self.ok,
             "assumptions": self.assumptions,
+            "safety": self.safety.as_json(),
+            "progress": self.progress.as_json(),
             "violations": [violation._asdict() for violation in self.violations],
             "seeds": self.seeds,
             "seeds_max": self.seeds_max,
@@ -457,6 +503,38 @@ class FuzzReport(Result):
         return {"text/plain": str(self)}
 
 
+def _property_names(model: Model, kind: Kind) -> set[str]:
+    properties = (prop for prop in model.properties if prop.kind != "sometimes")
+    names = {
+        prop.name for prop in properties if (prop.kind == "eventually") == (kind == "progress")
+    }
+    return names | {LINEARIZABLE} if model.spec and kind == "safety" else names
+
+
+def _assumptions(models: Sequence[Model], kinds: Sequence[Kind]) -> str:
+    """Name the system models in which properties of these kinds were checked."""
+    checked: dict[str, set[str]] = {}
+    for model in models:
+        names = {name for kind in kinds for name in _property_names(model, kind)}
+        if names or "safety" in kinds:  # any model checks that its handlers succeed
+            checked.setdefault(model.faults.assumptions(), set()).update(names)
+    every = set().union(*checked.values())
+    return "; or ".join(
+        phrase if names == every else f"{phrase} (only for some properties)"
+        for phrase, names in checked.items()
+    )
+
+
+def verdict_of(report: FuzzReport) -> str:
+    """Return the first lines of a report. Those of a pass are its two claims."""
+    return report._verdict(report._headline())
+
+
+def details_of(report: FuzzReport) -> str:
+    """Return the statistics that a report leaves out: its faults, its phases and their pairs."""
+    return "\n".join([*report._details(), report.coverage_table()])
+
+
 def has_untested_lines(report: FuzzReport) -> bool:
     """Whether the search is known to have left some of the user's own lines unexecuted."""
     return bool(report.untested)
@@ -476,40 +554,37 @@ def in_brief(report: FuzzReport) -> str:
     """Return the verdict of a deep search on a user's class, without its statistics."""
     if report.inconclusive:
         return str(report)
-    return with_assumptions(_brief_verdict(report), report.assumptions)
+    if report.violation is not None:
+        return _brief_violation(report)
+    if report.untested:
+        return report._verdict(
+            f"{report._headline()} They may be unsafe. Either no run met their condition, such as "
+            "a high count or a long wait, or nothing calls their method. If a line needn't run, "
+            "delete it or end it with `# pragma: no cover`."
+        )
+    return (
+        f"{verdict_of(report)}\nEvery line of your methods ran. To search twice as long, pass "
+        f"--runs {2 * report.seeds}. Pass --pairs for the statistics."
+    )
 
 
-def _brief_verdict(report: FuzzReport) -> str:
-    runs = pluralize(_run_count(report) + report._variant_runs, "run", commas=True)
+def _brief_violation(report: FuzzReport) -> str:
+    remarks = [ONLY_PROGRESS] if report._violates_only_progress() else []
     if report.run is not None and report.run.violations:
         clearest = min(report.violations, key=lambda one: len(one.explanation))
         servers = report.run.trace.meta.get("servers")  # none if the cluster couldn't start
         size = f" with {pluralize(len(servers), 'node')}" if servers else ""
-        text = f"VIOLATED{size}: {clearest.property}.\n  {clearest.explanation}"
+        text = report._verdict(f"VIOLATED{size}: {clearest.property}.\n  {clearest.explanation}")
         faults = {event.node: event.kind for event in report.run.trace.of("kill", "restart")}
         down = sorted(str(node) for node, kind in faults.items() if kind == "kill")
-        if down and clearest.property in report.run.run_coverage.checked_liveness:
-            text += (
-                f"\nThis is about progress, and not about safety. The run left {', '.join(down)} "
-                "down, which the built-in protocol tolerates."
+        if down and remarks:
+            remarks.append(
+                f"The run left {', '.join(down)} down, which the built-in protocol tolerates."
             )
-        return text
+        return f"{text}\n{' '.join(remarks)}" if remarks else text
     if report.counterexample is not None:
-        return f"{report._headline()}\n{report.counterexample.story()}"
-    if report.violations:
-        return "\n".join([report._headline(), *report._findings()[1:]])
-    if report.untested:
-        return (
-            f"PARTLY TESTED: no property was violated in {runs}, but some of your code never ran.\n"
-            f"These lines never ran: {', '.join(report.untested)}. They may be unsafe. Either no "
-            "run met their condition, such as a high count or a long wait, or nothing calls their "
-            "method. If a line needn't run, delete it or end it with `# pragma: no cover`."
-        )
-    return (
-        f"No property was violated in {runs} with faults, and every line of your methods ran.\n"
-        f"That is evidence, but no proof. The first phase had {report.seeds:,} of these runs, and "
-        f"--runs {2 * report.seeds} doubles every phase. Pass --pairs for the statistics."
-    )
+        return "\n".join([verdict_of(report), *remarks, str(report.counterexample.story())])
+    return "\n".join(report._findings())
 
 
 def with_variants(report: FuzzReport, variants: FuzzReport) -> FuzzReport:
@@ -522,6 +597,7 @@ def with_variants(report: FuzzReport, variants: FuzzReport) -> FuzzReport:
         interrupted=variants.interrupted,
         unexecuted_lines=unexecuted,
         untested=variants.untested,
+        evidence=report.evidence + variants.evidence,
         _variant_runs=_run_count(variants),
     )
 
@@ -632,19 +708,26 @@ class ReportBuilder:
             else tuple(dict.fromkeys(self._vacuous_checks())),
             untested=untested_own_lines(),
             not_covered=self.not_covered(),
-            liveness_seeds=sum(
-                bool(result.run_coverage.checked_liveness) for result in self._results
-            )
-            if any(result.run_coverage.skipped_liveness for result in self._results)
-            else None,
+            evidence=tuple(self._evidence()),
             _was_idle=were_all_idle(result.run_coverage for result in self._results),
-            _has_properties=any(
-                model.properties
-                or model.spec is not None
+            _has_safety_property=any(
+                _property_names(model, "safety")
                 or any(map(has_replica_state, runner_for(model).nodes(results[0].seed)))
                 for model, results in self._by_model()
             ),
         )
+
+    def _evidence(self) -> Iterator[Evidence]:
+        """Count the runs that were safe, and those that also waited for progress and saw it."""
+        liveness = {name for model in self._models for name in _property_names(model, "progress")}
+        safe = [
+            result
+            for result in self._results
+            if not result.undecided and all(each.property in liveness for each in result.violations)
+        ]
+        yield Evidence("violation", "sampled", len(safe), "run")
+        waited = sum(result.ok and bool(result.run_coverage.checked_liveness) for result in safe)
+        yield Evidence("stall", "sampled", waited, "run")
 
     def not_covered(self, more: Sequence[SeedResult] = ()) -> tuple[str, ...]:
         """Describe the gaps that remain after all results so far, and after some `more`."""

@@ -18,9 +18,10 @@ from clusterlab.fuzz.targets import find_models
 ALONE = ["--workers", "1"]
 
 
-def test_a_passing_check_reports_its_properties_and_injected_faults(command):
+def test_a_passing_check_reports_safety_and_progress(command):
     output = command("check", "paxos", "--seeds", "6", *ALONE)
-    expected = ("HELD in all 6 seeds.", "Faults injected: ", "Operations: ok ", "Decides 6")
+    expected = ("Safety HELD in 12 runs (sampled).", "no stall in 12 runs (sampled)", "Decides 6")
+    assert "Faults injected: " not in output
     assert all(words in output for words in (*expected, "Ran 6 seeds"))
 
 
@@ -83,10 +84,11 @@ def test_the_default_check_does_the_same_work_however_fast_time_passes(command, 
     monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MIN", 1)
     hours = count(step=3_600)
     monkeypatch.setattr("clusterlab.fuzz.guided.search.time", Mock(monotonic=lambda: next(hours)))
-    output = command("check", "tests.fuzz.test_step_crashes:RELAYED", *ALONE)
+    output = command("check", "tests.fuzz.test_step_crashes:RELAYED", "--pairs", *ALONE)
     assert "Ran 4 seeds" in output
-    assert "never ran. Assumptions: reliable links, crash-stop (a), asynchronous." in output
+    assert "Assumptions: reliable links, crash-stop (a), asynchronous." in output
     assert not any(noise in output for noise in ("Operations", "Pairwise", "heal", "Stress"))
+    assert "Faults injected: " in output
     assert "Crashes in steps: 2 more runs" in output
 
 
@@ -105,6 +107,14 @@ def test_json_output_contains_only_the_report(capsys):
     report = json.loads(capsys.readouterr().out)
     assert report["ok"] is True
     assert report["seeds"] == 3
+    assert report["safety"]["assumptions"].endswith(", asynchronous")
+    assert report["progress"] == {
+        "result": "no violation found",
+        "assumptions": "fair-loss links, crash-recovery, partially synchronous",
+        "searched": [
+            {"sought": "stall", "extent": "sampled", "number": 3, "unit": "run", "lasting": []}
+        ],
+    }
     assert report["violations"] == report["failed_seeds"] == []
     assert report["trace"] is None
 
@@ -165,10 +175,10 @@ def test_the_file_of_a_stall_is_not_called_a_scenario(tmp_path, command):
 def test_a_terminal_shows_the_verdict_again_below_the_statistics(monkeypatch, capsys):
     monkeypatch.setenv("TTY_COMPATIBLE", "1")
     assert cli.main(["check", "oral-generals", "--seeds", "20", "--workers", "1"]) == 0
-    first, *statistics, last = capsys.readouterr().out.splitlines()
-    assert statistics
-    assert "HELD" in first
-    assert last == first
+    lines = capsys.readouterr().out.splitlines()
+    assert len(lines) > 4
+    assert "HELD" in lines[0]
+    assert lines[-2:] == lines[:2]
 
 
 PASSING_MODEL = """

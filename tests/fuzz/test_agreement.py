@@ -244,7 +244,7 @@ def test_a_condition_and_a_goal_can_wait_for_a_quiet_network():
     assert "runs that exceed duplicates=2" in report.not_covered
     assert explore(GREETERS, goal=is_done).verdict == "reached"
     few = Model(GREETERS, properties=always("Few", lambda state: len(state.messages) <= 4))
-    assert "up to 2 duplicates: no violation" in check_models([few], 1_000).lines[0]
+    assert "up to 2 duplicates: no safety violation" in check_models([few], 1_000).lines[0]
 
 
 @pytest.mark.parametrize("delay_max_ms", [None, 50])

@@ -357,17 +357,19 @@ def test_a_report_says_how_many_seeds_checked_liveness(command):
         return str(fuzz_model(model, seeds, check_determinism=False))
 
     assert report(NEVER, [-3]).startswith(
-        "No property was violated in 1 seed, but liveness was not checked. "
+        "Safety HELD in 1 run (sampled). "
         "Assumptions: fair-loss links, crash-recovery, asynchronous.\n"
+        "Progress wasn't checked, because this search never waited for it.\n"
         "Not covered: the liveness property Never, which no run checked."
     )
     assert "didn't check liveness (Never)" in command("debug", f"{__name__}:NEVER", "--seed", "-3")
     mixed = report((BUSY, NEVER), [-3, 0])
-    assert "in 2 seeds, but liveness was checked in only 1 of them." in mixed
+    assert mixed.startswith("Safety HELD in 2 runs (sampled).")
+    assert "Progress: no stall in 1 run (sampled). That is no proof." in mixed
     assert "liveness property Never" in mixed
     assert "liveness property" not in report(BUSY, [-3, 0])
-    assert report(BUSY, [0]).startswith("All properties HELD in 1 seed.")
-    assert report(store(fault_phase_ms=50), [-3]).startswith("All properties HELD")
+    assert "Assumptions: partially synchronous, and otherwise the same.\n" in report(BUSY, [0])
+    assert "the model has no liveness property" in report(store(fault_phase_ms=50), [-3])
 
 
 @pytest.mark.parametrize("role", ["leading", "leader"])
@@ -386,17 +388,18 @@ def test_a_headline_says_that_properties_held_only_if_some_did():
     model = replace(BUSY, properties=(), spec=None, bounds=Bounds(clients=0))
     fuzzed = fuzz_model(model, [0], check_determinism=False)
     assert fuzzed.ok
-    assert str(fuzzed).startswith("Nothing failed in 1 seed, but the model has no properties")
-    interrupted = replace(fuzzed, interrupted=True, _has_properties=True)
-    assert str(interrupted).startswith("No property was violated in 1 seed. INTERRUPTED")
-    assert "INTERRUPTED before the end of the search." in str(interrupted)
+    assert str(fuzzed).startswith(
+        "No handler failed in 1 run (sampled), but the model has no safety"
+    )
+    interrupted = replace(fuzzed, interrupted=True, _has_safety_property=True)
+    assert str(interrupted).startswith("INTERRUPTED before the end of the search.\nSafety HELD")
 
     explored = explore(replace(model, properties=BUSY.properties), check_determinism=False)
     assert explored.ok
     assert str(explored).startswith(
-        "No handler failed, but this bounded model has no safety properties to check. "
+        "No handler failed, but this bounded model has no safety property. "
         "Assumptions: fair-loss links, no crashes, asynchronous.\n"
-        "Explored 1 state and 0 transitions"
+        "Progress: no deadlock in 1 state (complete)."
     )
     assert str(replace(explored, determinism_problems=("random",))).startswith("UNRELIABLE")
 

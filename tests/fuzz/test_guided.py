@@ -183,10 +183,10 @@ def test_a_violation_that_comes_from_leaving_out_the_clients_is_not_reported():
 )
 def test_no_timer_fires_early_in_a_model_with_timing_assumptions(faults, bounds):
     model = Model(greeters, properties=NOT_BOTH, faults=faults, bounds=bounds)
-    lines, violation, _ = check_models([model], 1000)
+    lines, violation, *_ = check_models([model], 1000)
     assert violation is None
     assert "time stands still" in lines[0]
-    assert "no violation in all" in lines[0]
+    assert "no safety violation in all" in lines[0]
 
 
 @pytest.mark.parametrize(
@@ -206,8 +206,8 @@ def test_a_model_with_a_better_network_is_model_checked(faults):
     ("bounds", "outcome"),
     [
         (Bounds(timers=2), "NotBoth is violated"),
-        (Bounds(timers=1), "no violation in all"),
-        (Bounds(constraint=lambda node: not node.greeted), "no violation in all"),
+        (Bounds(timers=1), "no safety violation in all"),
+        (Bounds(constraint=lambda node: not node.greeted), "no safety violation in all"),
     ],
 )
 def test_a_model_is_checked_within_its_own_bounds(bounds, outcome):

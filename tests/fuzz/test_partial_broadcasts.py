@@ -18,6 +18,7 @@ from clusterlab.core.faults import HoldMessage
 from clusterlab.fuzz import run_seed
 from clusterlab.fuzz.guided.search import broadcast_seeds
 from clusterlab.fuzz.guided.seeds import is_broadcast_seed
+from clusterlab.fuzz.report import details_of
 from clusterlab.protocols.client import AnswerOverdue, BaseClient
 
 SERVERS = ("n1", "n2", "n3")
@@ -124,7 +125,7 @@ def test_the_deep_search_finds_the_missing_write_back_where_its_other_runs_miss_
 
 def test_a_passing_report_counts_the_runs():
     report = deep_search(register(writes_back=True, fault_phase_ms=200), 4, model_check=False)
-    assert "Partial broadcasts: 2 more runs" in str(report)
+    assert "Partial broadcasts: 2 more runs" in details_of(report)
 
 
 def test_only_models_that_allow_late_messages_get_broadcast_seeds():

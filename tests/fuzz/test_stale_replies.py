@@ -9,6 +9,7 @@ from clusterlab.core.faults import DuplicateMessage, HoldMessage, Kill, Skew
 from clusterlab.fuzz import run_seed
 from clusterlab.fuzz.guided.search import restart_seeds
 from clusterlab.fuzz.guided.seeds import is_restart_seed
+from clusterlab.fuzz.report import details_of
 from clusterlab.fuzz.targets import find_models
 from tests.fuzz.restart_bugs import CarefulGateway, Gateway, gateway_model
 
@@ -51,7 +52,7 @@ def test_the_deep_search_finds_the_gateway_and_explains_it():
 def test_a_gateway_that_saves_its_tickets_passes():
     report = deep_search(gateway_model(CarefulGateway), 20, model_check=False)
     assert report.ok
-    assert "Stale replies: 10 more runs" in str(report)
+    assert "Stale replies: 10 more runs" in details_of(report)
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ from clusterlab.core.faults import Kill
 from clusterlab.exercises import FuzzCheck
 from clusterlab.fuzz import run_seed
 from clusterlab.fuzz.guided.search import crash_seeds
+from clusterlab.fuzz.report import details_of
 
 NAMES = ("a", "b", "c")
 
@@ -86,7 +87,7 @@ def test_a_crash_in_the_middle_of_a_broadcast_is_found_and_replayed(name, comman
 def test_a_broadcast_that_is_relayed_passes(at_start):
     report = deep_search(broadcast(Relaying, at_start=at_start), 20)
     assert report.ok
-    assert "Crashes in steps: 10 more runs" in str(report)
+    assert "Crashes in steps: 10 more runs" in details_of(report)
     assert "idle" not in str(report)
 
 

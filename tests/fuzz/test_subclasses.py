@@ -484,7 +484,7 @@ def test_the_report_names_the_lines_that_never_ran(capsys, effort):
 
 
 def test_a_line_that_runs_only_in_a_variant_counts_as_tested(capsys):
-    assert check(capsys, f"{__name__}:HandlesFive", "--seeds", "1")[1].startswith("All properties")
+    assert check(capsys, f"{__name__}:HandlesFive", "--seeds", "1")[1].startswith("Safety HELD")
 
 
 def test_the_printed_command_repeats_a_failure_in_a_variant(capsys, monkeypatch, tmp_path):

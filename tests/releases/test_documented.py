@@ -42,6 +42,8 @@ clusterlab.check_exercise = _check_exercise
 def without_wording(page):
     """Keep the verdicts and counterexamples of reports. Their layout isn't part of the promise."""
     page = re.sub(r" Assumptions: .*", "", page)
+    page = re.sub(r"(?m)^(All properties HELD|Safety HELD|No handler failed) in .*", "HELD", page)
+    page = re.sub(r"(?m)^(Safety )?HOLDS in every .*", "HOLDS", page)
     page = re.sub(r"(?m)^(VIOLATED: \w+)\.\n  ", r"\1: ", page)
     return re.sub(r"\d[\d.,]* s\b.*", "", page)
 

@@ -33,7 +33,7 @@ EFFORTS = [
 @pytest.mark.parametrize("name", ALGORITHMS)
 def test_the_algorithm_holds_under_its_own_assumptions(name, effort, command):
     output = command("check", f"tests.shelf.{name}:MODEL", "--workers", "1", *effort)
-    assert "All properties HELD" in output
+    assert output.startswith(("Safety HELD", "No handler failed"))
     assert import_module(f"tests.shelf.{name}").MODEL.faults.assumptions() in output
     assert "Model checking:" in output
     assert "skipped" not in output
@@ -64,13 +64,13 @@ def test_the_model_checker_submits_every_operation():
     first, *_, last = deep_search(chandy_lamport.MODEL, runs=6).models
     assert "2 operations" in first
     assert "operations" not in last
-    assert "no violation in all" in last
+    assert "no safety violation in all" in last
 
 
 def test_a_method_that_a_subclass_replaces_is_no_gap_in_the_test():
     harmless = always("HasUid", lambda state: all(node.uid for node in state.nodes))
     report = deep_search(replace(chang_roberts.BROKEN, properties=harmless), runs=2)
-    assert report.explain().startswith("All properties HELD")
+    assert report.explain().startswith("Safety HELD")
 
 
 def test_an_iterator_as_a_setting_is_refused_because_only_one_step_could_read_it():

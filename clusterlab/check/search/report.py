@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab._runtime.waiting import ProgressLine, kernel_shell
 from clusterlab.check.search.moves import Move
+from clusterlab.check.verdict import ONLY_PROGRESS, Claim, Evidence, progress_line, with_assumptions
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
@@ -26,12 +27,6 @@ LOG_INTERVAL_S = 10.0
 _UNREACHABLE = "no state of this bounded model satisfies the goal"
 
 VerdictName: TypeAlias = Literal["holds", "violated", "not finished", "reached", "unreachable"]
-
-
-def with_assumptions(text: str, assumptions: str) -> str:
-    """Add the assumptions to the first line of a report, which has its verdict."""
-    verdict, newline, rest = text.partition("\n")
-    return f"{verdict} Assumptions: {assumptions}.{newline}{rest}"
 
 
 class Progress(NamedTuple):
@@ -157,6 +152,16 @@ class Report(Result):
     """:meta private:"""
     has_properties: bool = field(default=True, repr=False, kw_only=True)
     """:meta private:"""
+    liveness: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
+    """The names of the model's liveness properties.
+
+    :meta private:
+    """
+    evidence: tuple[Evidence, ...] = field(default=(), repr=False, kw_only=True)
+    """What was searched without finding a violation. See `clusterlab.check.verdict`.
+
+    :meta private:
+    """
 
     def story(self) -> Story:
         """Return a step-by-step explanation of the path."""
@@ -223,7 +228,7 @@ class Report(Result):
 
     def explain(self) -> str:
         """Return the verdict, any counterexample, and the statistics of the search."""
-        lines = [with_assumptions(self._headline(), self.assumptions)]
+        lines = self._verdict_lines()
         if self.set_network_readers:
             lines.append(
                 f"Warning: `state.messages` is read by {', '.join(self.set_network_readers)}, but "
@@ -253,6 +258,16 @@ class Report(Result):
         lines += [f"Not covered: {line}." for line in self.not_covered]
         return "\n".join(lines)
 
+    def _verdict_lines(self) -> list[str]:
+        safety = Claim.of("safety", self.assumptions, self.evidence)
+        progress = Claim.of("progress", self.assumptions, self.evidence)
+        if self.verdict == "violated" and self.property in self.liveness:
+            return [with_assumptions(self._headline(), progress.assumptions), ONLY_PROGRESS]
+        lines = [with_assumptions(self._headline(), safety.assumptions)]
+        if self.verdict == "holds" and self.ok and self.liveness:
+            lines.append(progress_line(progress, safety))
+        return lines
+
     def _headline(self) -> str:
         if self.verdict == "violated":
             return f"VIOLATED: {self.property}.\n  {self.explanation}"
@@ -272,9 +287,11 @@ class Report(Result):
         if self.verdict == "holds" and self.determinism_problems:
             return "UNRELIABLE: nothing was violated, but the determinism check failed."
         if self.verdict == "holds" and not self.has_properties:
-            return "No handler failed, but this bounded model has no safety properties to check."
+            missing = "safety property" if self.liveness else "property of safety or progress"
+            return f"No handler failed, but this bounded model has no {missing}."
+        unchecked = "" if self.liveness else ", but progress wasn't checked"
         return {
-            "holds": "HOLDS in every reachable state of this bounded model.",
+            "holds": f"Safety HOLDS in every reachable state of this bounded model{unchecked}.",
             "reached": "REACHED: a state satisfies the goal.",
             "unreachable": f"UNREACHABLE: {_UNREACHABLE}.",
         }[self.verdict]
