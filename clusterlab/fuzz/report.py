@@ -504,10 +504,8 @@ class FuzzReport(Result):
 
 
 def _property_names(model: Model, kind: Kind) -> set[str]:
-    properties = (prop for prop in model.properties if prop.kind != "sometimes")
-    names = {
-        prop.name for prop in properties if (prop.kind == "eventually") == (kind == "progress")
-    }
+    wanted = ("eventually",) if kind == "progress" else ("always", "step")
+    names = {prop.name for prop in model.properties if prop.kind in wanted}
     return names | {LINEARIZABLE} if model.spec and kind == "safety" else names
 
 

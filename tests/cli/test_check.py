@@ -20,7 +20,7 @@ ALONE = ["--workers", "1"]
 
 def test_a_passing_check_reports_safety_and_progress(command):
     output = command("check", "paxos", "--seeds", "6", *ALONE)
-    expected = ("Safety HELD in 12 runs (sampled).", "no stall in 12 runs (sampled)", "Decides 6")
+    expected = ("Safety HELD in 12 runs (sampled).", "no stall in 6 runs (sampled)", "Decides 6")
     assert "Faults injected: " not in output
     assert all(words in output for words in (*expected, "Ran 6 seeds"))
 

@@ -399,7 +399,7 @@ def test_a_headline_says_that_properties_held_only_if_some_did():
     assert str(explored).startswith(
         "No handler failed, but this bounded model has no safety property. "
         "Assumptions: fair-loss links, no crashes, asynchronous.\n"
-        "Progress: no deadlock in 1 state (complete)."
+        "Progress wasn't checked, because this search never waited for it."
     )
     assert str(replace(explored, determinism_problems=("random",))).startswith("UNRELIABLE")
 
