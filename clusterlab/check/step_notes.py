@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.properties import Ghost, Property
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.trace_events import AnyEvent
 
 STEP_NOTE = "step taken"
 
@@ -45,3 +46,17 @@ def watched_fields(ghosts: Iterable[StepGhost], node: Node) -> dict[str, Any]:
     """Return those of a node's fields that one of the ghost variables watches."""
     values = vars(node)
     return {name: values[name] for ghost in ghosts for name in ghost.fields if name in values}
+
+
+NOTE_EVENT_KINDS = frozenset(("note", "invoke", "return"))
+
+
+def as_note(event: AnyEvent) -> tuple[str, Any]:
+    """Convert a trace event to the (name, event.data) pair that a ghost variable receives."""
+    if event.kind == "note":
+        return event.data["name"], event.data["data"]
+    if event.kind == "invoke":
+        return "invoke", event.data["operation"]
+    assert event.kind == "return"
+    operation = (event.data["operation"],) if "operation" in event.data else ()
+    return "return", (event.data["outcome"], event.data["value"], *operation)

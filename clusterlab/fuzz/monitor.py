@@ -32,14 +32,21 @@ from clusterlab.check.replica_notes import (
     snapshot_replica,
 )
 from clusterlab.check.serving import Served, describe_waiting
-from clusterlab.check.step_notes import STEP_NOTE, StepNote, step_ghosts, watched_fields
+from clusterlab.check.step_notes import (
+    NOTE_EVENT_KINDS,
+    STEP_NOTE,
+    StepNote,
+    as_note,
+    step_ghosts,
+    watched_fields,
+)
 from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.effects import local_time
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import DropMessage, Fault, Kill
 from clusterlab.core.node import WORLD, Message, Node, NodeId, RawEffect, Send
 from clusterlab.core.result import Violation
-from clusterlab.core.trace_events import AFTER_THE_FAULTS, AnyEvent
+from clusterlab.core.trace_events import AFTER_THE_FAULTS
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.fuzz.crashes import remains_of
@@ -454,8 +461,8 @@ class PropertyMonitor(Observer):
     def value_of(self, ghost: Ghost) -> Any:
         """Compute any ghost variable from the notes and the operations so far."""
         value = ghost.initial
-        for event in self.world.trace.rare_events(_NOTE_EVENT_KINDS):
-            value = ghost.fold(value, event.node or WORLD, *_as_note(event))
+        for event in self.world.trace.rare_events(NOTE_EVENT_KINDS):
+            value = ghost.fold(value, event.node or WORLD, *as_note(event))
         return value
 
     def pending_liveness(self) -> list[Property]:
@@ -476,11 +483,11 @@ class PropertyMonitor(Observer):
 
     def unmet_preconditions(self) -> frozenset[str]:
         """Describe each precondition that a property declares and that this run has not met."""
-        events = self.world.trace.rare_events(_NOTE_EVENT_KINDS) if self._unmet else ()
+        events = self.world.trace.rare_events(NOTE_EVENT_KINDS) if self._unmet else ()
         return frozenset(
             precondition.description
             for precondition in self._unmet
-            if not any(precondition.is_met_by_note(*_as_note(event)) for event in events)
+            if not any(precondition.is_met_by_note(*as_note(event)) for event in events)
         )
 
     def _up_nodes(self) -> frozenset[NodeId]:
@@ -490,8 +497,8 @@ class PropertyMonitor(Observer):
         """Update the ghost variables with any new notes."""
         trace = self.world.trace
         begin, self._next_event = self._next_event, len(trace.records)
-        for event in trace.rare_events(_NOTE_EVENT_KINDS, begin):
-            self._fold(event.node, *_as_note(event))
+        for event in trace.rare_events(NOTE_EVENT_KINDS, begin):
+            self._fold(event.node, *as_note(event))
 
     def _update_step_ghosts(
         self, node: Node, src: NodeId | None, m: Message | None, effects: Sequence[RawEffect]
@@ -607,17 +614,3 @@ def _explain_step_violation(prop: Property, node_views: _NodeViews, result: Any)
     return format_changes(
         node_views.host.id, {name: before[name] for name in node_views.fields}, after
     )
-
-
-_NOTE_EVENT_KINDS = frozenset(("note", "invoke", "return"))
-
-
-def _as_note(event: AnyEvent) -> tuple[str, Any]:
-    """Convert a trace event to the (name, event.data) pair that a ghost variable receives."""
-    if event.kind == "note":
-        return event.data["name"], event.data["data"]
-    if event.kind == "invoke":
-        return "invoke", event.data["operation"]
-    assert event.kind == "return"
-    operation = (event.data["operation"],) if "operation" in event.data else ()
-    return "return", (event.data["outcome"], event.data["value"], *operation)
