@@ -415,7 +415,8 @@ def _failure_from(exercise: Exercise, answer: Answer, result: CheckResult) -> Fe
     elif result.broken not in UNNAMED_PROPERTIES:
         sentence = f"{ended(explanation)} Violated property: {result.broken}."
     return failed(
-        sentence,
+        f"{ended(sentence)} {result.stall.gist}" if result.stall else sentence,
+        grading=Grading(stall=result.stall.pattern if result.stall else ""),
         property=result.broken,
         explanation=explanation,
         counterexample_story=story,

@@ -23,6 +23,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.exercises.demo import Demo
 from clusterlab.exercises.error_messages import format_annotation
 from clusterlab.exercises.feedback import Feedback
+from clusterlab.replay.diagnosing.stall_story import StallSummary
 from clusterlab.replay.story import Story
 
 Answer: TypeAlias = type[Any]
@@ -166,6 +167,8 @@ class CheckResult(Result):
     """The counterexample."""
     story: Story | None = None
     """A step-by-step explanation of the counterexample."""
+    stall: StallSummary | None = field(default=None, kw_only=True, repr=False, compare=False)
+    """:meta private:"""
     has_given_up: bool = field(default=False, kw_only=True, repr=False, compare=False)
     """Whether the model checker stopped at its limit of states.
 

@@ -94,6 +94,8 @@ class Grading(NamedTuple):
     """If another part of the homework may be to blame for the failure, the reason."""
     is_about_later_parts: bool = False
     """Whether the doubt ends if a public test fails, because those don't need the later parts."""
+    stall: str = ""
+    """If a run got stuck, how it did, in words that fit every answer with the same mistake."""
     results: Sequence[dict[str, Any]] | None = None
     """For a project's stage that ran to its end, the fields of each test's `ProjectResult`."""
     parts: Sequence[Any] = ()

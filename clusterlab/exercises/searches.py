@@ -13,16 +13,23 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Message, class_names
 from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
+from clusterlab.exercises.recording import not_recording
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
+from clusterlab.fuzz.futures import cause_of_stall
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
+from clusterlab.replay.diagnosing.diagnosis import summary_of
+from clusterlab.replay.diagnosing.stall_story import StallStory
+from clusterlab.replay.diagnosing.stalls import Stall
 
 STATES_MAX = 300_000
 """The model checker gives up after this many states. Correct answers have far fewer."""
 SHRINK_S = 5.0
 """The CPU time limit for shrinking a failing run."""
+FUTURES_STEPS_MAX = 40_000
+"""The limit on the search for the step after which a run could no longer finish."""
 EXPLAINED_EVENTS_MAX = 30
 """A counterexample with more events than this gets a trace but no step-by-step explanation."""
 SETUP_IMPOSSIBLE = "the run with which a search begins"
@@ -144,7 +151,11 @@ class FuzzCheck:
         first = run.violations[0]
         liveness = [prop.name for prop in model.properties if prop.kind == "eventually"]
         if first.property in liveness:
-            return CheckResult("", first.property, first.explanation, run.trace)
+            on_progress(f"{self.description}, looking for the step where a run got stuck")
+            with not_recording():  # the verdict and known mistakes depend only on the run itself
+                cause = cause_of_stall(model, run, first.property, FUTURES_STEPS_MAX)
+                stall = Stall(run.trace, run.trace.nodes, run.duration_ms, first.explanation, cause)
+                return _stalled(stall, first.property, first.explanation)
         on_progress(f"{self.description}, minimizing a failing run")
         try:
             short = self._shrink(model, run)
@@ -155,6 +166,12 @@ class FuzzCheck:
 
     def _shrink(self, model: Model, run: SeedRun) -> Counterexample:
         return shrink_to_counterexample(model, run, search_s=self.search_s, shrink_s=SHRINK_S)
+
+
+def _stalled(stall: Stall, name: str, explanation: str) -> CheckResult:
+    told = StallStory(stall)
+    story = told.story(summary_of(name, explanation))
+    return CheckResult("", name, explanation, stall.marked_trace(), story, stall=told.summary())
 
 
 def without_messages(answer: Answer, *kinds: str) -> Answer:

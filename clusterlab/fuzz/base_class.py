@@ -1,13 +1,15 @@
 """Finds the steps of a counterexample in which a subclass departs from its built-in protocol."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from inspect import isabstract
+from itertools import islice
 
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import Node, Send, Step
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.diagnosing.clues import Clue
+from clusterlab.replay.diagnosing.overrides import overridden_method
 from clusterlab.replay.steps import RecordedStep
 
 
@@ -16,7 +18,18 @@ def departures(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
 
     Shrinking has removed most departures that the violation doesn't need.
     """
-    for step in reversed(steps):
+    for clue in islice(_departures(reversed(steps)), 1):
+        yield clue._replace(is_wrong=True)
+
+
+def departures_in_stall(samples: Sequence[RecordedStep]) -> Iterator[Clue]:
+    """Point to the first such step in a sample. A stall's steps aren't shrunk, so it's a fact."""
+    for clue in islice(_departures(samples), 1):
+        yield clue._replace(method=overridden_method(clue.step, ()))
+
+
+def _departures(steps: Iterable[RecordedStep]) -> Iterator[Clue]:
+    for step in steps:
         original = _as_base_class(step.before)
         if original is None or step.input is None:
             continue
@@ -25,9 +38,9 @@ def departures(steps: Sequence[RecordedStep]) -> Iterator[Clue]:
         except ClusterlabError:
             continue  # the step is about something that only the subclass has
         if difference:
-            reason = f"In {step.node}'s place, {type(original).__name__} would {difference}"
-            yield Clue(step, reason, is_wrong=True)
-            return
+            yield Clue(
+                step, f"In {step.node}'s place, {type(original).__name__} would {difference}"
+            )
 
 
 def _as_base_class(node: Node) -> Node | None:

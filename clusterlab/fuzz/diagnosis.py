@@ -21,7 +21,7 @@ from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.values import canonical_key
-from clusterlab.fuzz.base_class import departures
+from clusterlab.fuzz.base_class import departures, departures_in_stall
 from clusterlab.fuzz.programs import describe_failure, runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import ProgressCallback
@@ -37,6 +37,7 @@ from clusterlab.replay.diagnosing.diagnosis import (
     diagnose_trace,
     summary_of,
 )
+from clusterlab.replay.diagnosing.stalls import Cause
 from clusterlab.replay.diagnosing.walkthrough import CHANGE_MAX, unsent_at_start, walkthrough
 from clusterlab.replay.replicas import table
 from clusterlab.replay.steps import RecordedStep, recorded_steps
@@ -129,6 +130,8 @@ def diagnose_shrunk(
             shrunk.end_ms,
             faults,
             is_consensus=is_consensus,
+            cause=shrunk.cause or Cause(),
+            evidence=departures_in_stall,
         )
         return replace(diagnosis, command=command)
     return replace(

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from math import inf
 from random import Random
+from typing import override
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.faults import check_crashable_count
@@ -646,3 +647,41 @@ class _Run:
         reached = self.monitor.reached if self.monitor is not None else {}
         features |= {name for name in self.runner.feature_names if name in reached}
         return tuple(sorted({*(name for name in faults if name), *features}))
+
+
+class Future(_Run):
+    """A run that repeats a seed up to `at_ms`, and goes on without faults.
+
+    The operations and the recovery phase are those of the seed, so whatever the model leaves broken
+    in that phase is broken here too. Each `variant` has its own delays and choices after `at_ms`.
+    """
+
+    def __init__(
+        self, runner: SeedRunner, seed: int, schedule: Schedule | None, at_ms: float, variant: int
+    ) -> None:
+        super().__init__(runner, seed, schedule)
+        self._at_ms, self._variant = at_ms, variant
+        self.shared_events: int | None = None
+        """The number of events before the faults were ended, once they have been."""
+
+    @override
+    def _advance(self, world: World, until_ms: float) -> None:
+        if self.shared_events is None and until_ms > self._at_ms:
+            super()._advance(world, self._at_ms)
+            if self._at_ms >= 0:
+                world.advance_to(self._at_ms)
+            self._end_faults(world)
+        super()._advance(world, until_ms)
+
+    @override
+    def _inject(self, world: World, fault: Fault) -> bool:
+        if self.shared_events is None and self._at_ms < 0:
+            self._end_faults(world)
+        return self.shared_events is None and super()._inject(world, fault)
+
+    def _end_faults(self, world: World) -> None:
+        self.shared_events = len(world.trace)
+        world.random.seed(f"future {self.seed} {self._variant}")
+        world.links.switch.default = replace(world.network, loss=0.0)
+        world.cancel_pending_kills()
+        self._heal(world, except_for=())

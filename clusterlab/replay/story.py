@@ -365,6 +365,13 @@ def describe_input(event: AnyEvent, most: int = VALUE_CHARS_MAX, *, exact: bool 
     return f"{node} receives {abbreviate(msg, exact=exact, most=most)} from {data['src']}"
 
 
+def nodes_named_in(explanation: str, trace: Trace) -> tuple[NodeId, ...]:
+    """Return the nodes that a property's explanation mentions, in that order."""
+    nodes = {event.node for event in trace if event.node is not None}
+    found = (re.search(rf"(?<!\w){re.escape(node)}(?!\w)", explanation) for node in sorted(nodes))
+    return tuple(match[0] for match in sorted(filter(None, found), key=lambda m: m.start()))
+
+
 def _describes_itself(node: Node) -> bool:
     return type(node).describe_change is not Node.describe_change
 

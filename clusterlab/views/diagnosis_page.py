@@ -14,14 +14,13 @@ from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate, fields_of
 from clusterlab.replay.diagnosing.clues import Clue
 from clusterlab.replay.diagnosing.diagnosis import Diagnosis
-from clusterlab.replay.diagnosing.stalls import until_stuck
 from clusterlab.replay.diagnosing.suspects import MESSAGE_MAX
 from clusterlab.replay.diagnosing.walkthrough import brief_changes, landmarks
 from clusterlab.replay.source_lines import is_framework_field
 from clusterlab.replay.steps import surviving_state
 from clusterlab.replay.story import Story, describe_input
 from clusterlab.views.chapters import Chapter
-from clusterlab.views.finding import FIELDS_MAX, ViolationDisplay, nodes_named_in
+from clusterlab.views.finding import FIELDS_MAX, ViolationDisplay, nodes_to_highlight
 from clusterlab.views.page import replay_page, style
 
 ROWS_MAX, VALUE_MAX, CHAPTERS_MAX = 5, 40, 40
@@ -33,7 +32,7 @@ def save_diagnosis(diagnosis: Diagnosis, title: str, path: str | os.PathLike[str
     Raises:
         TraceError: The file can't be written.
     """
-    trace = until_stuck(diagnosis.trace, 0)[0]
+    trace = diagnosis.stall.trace if diagnosis.stall else diagnosis.trace
     chapters = _chapters(diagnosis)
     text = replay_page(
         trace,
@@ -49,20 +48,27 @@ def _chapters(diagnosis: Diagnosis) -> list[Chapter]:
     """Make a chapter for each step that the report shows, under the same number."""
     steps, clues = diagnosis.steps, diagnosis.clues
     chapters = []
-    for step in landmarks(steps, clues, CHAPTERS_MAX):
+    with_code = [clue.step for number, clue in clues.items() if number]
+    for step in with_code if diagnosis.stall else landmarks(steps, clues, CHAPTERS_MAX):
         text = f"Step {step.number}: {describe_input(step.event, MESSAGE_MAX, exact=True)}."
         if (clue := clues.get(step.number)) and clue.reason:
             text += f" {'Suspect: ' if clue.is_wrong else ''}{clue.reason}."
         elif changes := "; ".join(brief_changes(step)):
             text += f" It {changes}."
         chapters.append(Chapter(step.event.seq, text))
+    if diagnosis.stall:
+        told = (
+            Chapter(sentence.seq, sentence.text) for sentence in diagnosis.stall.story.sentences
+        )
+        by_seq = {chapter.seq: chapter for chapter in (*chapters, *told)}
+        return [by_seq[seq] for seq in sorted(by_seq)]
     return chapters
 
 
 def _finding(diagnosis: Diagnosis, trace: Trace) -> ViolationDisplay:
     """Describe the end of the run, with the nodes and fields that the report involves."""
     clues = list(diagnosis.clues.values())
-    named = nodes_named_in(diagnosis.summary, trace)
+    named = nodes_to_highlight(diagnosis.summary, trace)
     latest = {step.node: step for step in diagnosis.steps}
     nodes = [*dict.fromkeys((*(clue.step.node for clue in clues[:1]), *named))]
     nodes += sorted({clue.step.node for clue in clues} - {*nodes})
@@ -75,9 +81,18 @@ def _finding(diagnosis: Diagnosis, trace: Trace) -> ViolationDisplay:
         if row := {title: text for title, text in found.items() if text}:
             state[name] = row
     name = trace.meta.get("property") or "the test's expectation"
-    story = Story((), diagnosis.summary)
+    story = Story((), diagnosis.stall.story.end if diagnosis.stall else diagnosis.summary)
     seq = len(trace) - 1
-    return ViolationDisplay(name, diagnosis.summary, seq, named, story, state, _has_suspects=True)
+    return ViolationDisplay(
+        name,
+        diagnosis.summary,
+        seq,
+        (diagnosis.stall.stuck,) if diagnosis.stall and diagnosis.stall.stuck else named,
+        story,
+        state,
+        _has_suspects=True,
+        _loop_from=trace.meta.get("loop_from"),
+    )
 
 
 def _columns(clue: Clue) -> Iterator[tuple[str, tuple[Any, ...]]]:

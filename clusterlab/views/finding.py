@@ -18,9 +18,11 @@ from clusterlab.core.spec import Put, Write
 from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
-from clusterlab.replay.diagnosing.diagnosis import Diagnosis
+from clusterlab.replay.diagnosing.diagnosis import Diagnosis, StallReplay, summary_of
+from clusterlab.replay.diagnosing.stall_story import StallStory
+from clusterlab.replay.diagnosing.stalls import Stall
 from clusterlab.replay.reconstruct import Reconstruction
-from clusterlab.replay.story import Sentence, Story, explain_run
+from clusterlab.replay.story import Sentence, Story, explain_run, nodes_named_in
 from clusterlab.views.palette import LEADER_ROLES
 from clusterlab.views.records import role_of
 from clusterlab.views.state import State
@@ -63,6 +65,8 @@ class ViolationDisplay:
     """The nodes that the explanation calls leaders, but that no longer lead."""
     _has_suspects: bool = False
     """Whether `state` points to the bug, so that a view lists it even if it draws the logs."""
+    _loop_from: int | None = None
+    """If the run ends in a loop, the first event of its last repetition."""
 
     @classmethod
     def of(
@@ -74,6 +78,8 @@ class ViolationDisplay:
         the place of the result's own.
         """
         if isinstance(result, Diagnosis):
+            if result.stall is not None:
+                return cls._of_stall(result.stall, result.summary, len(result.trace) - 1)
             result = result.trace
         if isinstance(result, Trace):
             trace: Trace | None = result
@@ -83,19 +89,32 @@ class ViolationDisplay:
         if not name or trace is None or not trace.events:
             return None
         explanation = explanation.removeprefix(f"{name}: ")
-        if story is None and hasattr(result, "story"):
+        loop_from, stuck = trace.meta.get("loop_from"), None
+        if story is None and (stall := _stall_of(result, trace, explanation)) is not None:
+            story = StallStory(stall).story(summary_of(name, explanation))
+            loop_from, stuck = stall.marked_trace().meta.get("loop_from"), stall.stuck
+        elif story is None and hasattr(result, "story"):
             story = result.story()
         if not isinstance(story, Story):  # a shrunk fault schedule has only a text
             story = explain_run(trace, property=name, explanation=explanation)
         story = replace(story, sentences=tuple(_at_its_end(s, trace) for s in story.sentences))
         last = trace.events[-1]
-        nodes = nodes_named_in(explanation, trace) or ((last.node,) if last.node else ())
+        nodes = nodes_to_highlight(explanation, trace) or ((last.node,) if last.node else ())
+        nodes = (stuck,) if stuck else nodes
         results = _last_results(trace, nodes) if name == LINEARIZABLE else {}
         state = results or _violating_state(trace, name, explanation, nodes)
         former = _former_roles(trace, explanation, nodes)
         for node, role in former.items():
             state[node] = {**state.get(node, {}), "earlier": role}
-        return cls(name, explanation, last.seq, nodes, story, state, tuple(former))
+        return cls(
+            name, explanation, last.seq, nodes, story, state, tuple(former), False, loop_from
+        )
+
+    @classmethod
+    def _of_stall(cls, stall: StallReplay, summary: str, seq: int) -> ViolationDisplay:
+        meta, nodes = stall.trace.meta, (stall.stuck,) if stall.stuck else ()
+        name = meta.get("property", "progress")
+        return cls(name, summary, seq, nodes, stall.story, _loop_from=meta.get("loop_from"))
 
     def data(self) -> dict[str, Any]:
         """Return the finding as JSON."""
@@ -109,7 +128,17 @@ class ViolationDisplay:
             "state": self.state,
             "former_leaders": list(self._former_leaders),
             "has_suspects": self._has_suspects,
-        }
+        } | ({} if self._loop_from is None else {"loop_from": self._loop_from})
+
+
+def _stall_of(result: object, trace: Trace, explanation: str) -> Stall | None:
+    """Examine a shrunk fuzz run that stalls, or a trace that was saved with a loop."""
+    if hasattr(result, "examine_stall"):
+        stall: Stall | None = result.examine_stall()
+        return stall
+    if isinstance(result, Trace) and "loop_from" in trace.meta and trace.nodes:
+        return Stall(trace, trace.nodes, trace.events[-1].at_ms, explanation)
+    return None
 
 
 def _at_its_end(sentence: Sentence, trace: Trace) -> Sentence:
@@ -138,10 +167,10 @@ def _former_roles(trace: Trace, explanation: str, nodes: tuple[NodeId, ...]) -> 
     return former
 
 
-def nodes_named_in(explanation: str, trace: Trace) -> tuple[NodeId, ...]:
+def nodes_to_highlight(explanation: str, trace: Trace) -> tuple[NodeId, ...]:
     """Return the nodes that a sentence mentions, ordered by their first appearance in the trace."""
-    nodes = dict.fromkeys(event.node for event in trace if event.node is not None)
-    return tuple(node for node in nodes if _mentions(explanation, node))
+    named = nodes_named_in(explanation, trace)
+    return tuple(dict.fromkeys(event.node for event in trace if event.node and event.node in named))
 
 
 def _mentions(sentence: str, word: str) -> bool:

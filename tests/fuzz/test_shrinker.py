@@ -237,7 +237,7 @@ def test_a_liveness_violation_shrinks_its_fault_schedule() -> None:
     assert [violation.property for violation in run.violations] == ["Heals"]
     found = shrink_run(model, run)
     assert isinstance(found, ShrunkSchedule)
-    title, fault, explanation = found.story().splitlines()
+    title, fault, *_, explanation = found.story().splitlines()
     assert title == "The violation needs only 1 of the 4 faults:"
     assert "Kill(node='b'" in fault
     assert explanation.startswith("Heals: ")

@@ -160,13 +160,11 @@ def test_a_stall_shows_a_timer_that_was_not_set_again_beside_one_that_was(repeat
     assert ("Step 2: Resend fires at a.\n  a hasn't set Resend since." in str(found)) != repeats
 
 
-def test_a_report_lists_three_faults_and_every_sender_of_a_repeating_message():
+def test_a_report_lists_three_faults():
     run = runner_for(log.STALLS).run(1, [])
     faults = ["Faults:", "first", "second", "third", "The network heals."]
     report = str(diagnose_stall(run.trace, log.NeverVotes.group(), "", run.duration_ms, faults))
     assert "\n".join(faults) in report
-    senders = re.search(r"like (\w) -> \w Canvass.*\(other senders: (\w), (\w)\)", report)
-    assert sorted(senders.groups()) == ["a", "b", "c"]
 
 
 def test_a_change_is_attributed_to_the_line_that_made_it():
@@ -209,9 +207,10 @@ def test_a_stall_shows_the_states_the_repeating_messages_and_their_code():
     assert shows_the_mistake(found)
     assert not found.suspects
     assert "a (timers: Alarm): " in str(found)
-    assert re.search(r"like \w -> \w Canvass\(.*\): no change, no reply", str(found))
+    assert re.search(r"\w receives Canvass\(.*\) from \w. It sends nothing", str(found))
     assert "The network heals at 200 ms" in str(found)
-    assert ViolationDisplay.of(found) is None
+    assert "none of 6 runs without them finishes either" in str(found)
+    assert found.stall.stuck is None
 
 
 @pytest.fixture

@@ -47,6 +47,7 @@ from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
+from clusterlab.fuzz.futures import cause_of_stall
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
@@ -59,6 +60,8 @@ from clusterlab.fuzz.shrinker.passes import (
 )
 from clusterlab.fuzz.shrinker.program_faults import ProgramShrinker
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
+from clusterlab.replay.diagnosing.stall_story import StallStory
+from clusterlab.replay.diagnosing.stalls import Cause, Stall
 from clusterlab.replay.replay import replay
 from clusterlab.replay.story import Story, explain_run
 
@@ -157,6 +160,11 @@ class ShrunkSchedule(Result):
     """The time at which the run ended."""
     property: str = field(default="liveness", kw_only=True, repr=False)
     """The name of the violated property."""
+    cause: Cause | None = field(default=None, kw_only=True, repr=False)
+    """For a stall, which nodes are stuck and since when.
+
+    :meta private:
+    """
 
     @builtins.property
     def ok(self) -> bool:
@@ -174,16 +182,30 @@ class ShrunkSchedule(Result):
         return self.story()
 
     def story(self) -> str:
-        """Return the fault schedule and the explanation of the violation, as text."""
+        """Return the fault schedule, the story of a stall, and the violation, as text."""
         faults = (f"{at_ms:>6.0f} ms  {fault}" for at_ms, fault in self.schedule)
         title = (
             f"The violation needs only {len(self.schedule)} of the {self.original_faults} faults:"
         )
-        return "\n".join([title, *faults, self.explanation])
+        stall = self.examine_stall()
+        told = () if stall is None else StallStory(stall).lines()
+        return "\n".join([title, *faults, *told, self.explanation])
+
+    def examine_stall(self) -> Stall | None:
+        """Examine the run, if it is a stall.
+
+        :meta private:
+        """
+        if self.cause is None:
+            return None
+        reason = self.violation.explanation
+        return Stall(self.trace, self.trace.nodes, self.end_ms, reason, self.cause)
 
     def save(self, folder: str | Path, name: str) -> tuple[Path, Path]:
         """Save the faults as NAME.txt and the trace as NAME.jsonl, and return both paths."""
-        return _save(Path(folder), name, self.story(), self.trace)
+        stall = self.examine_stall()
+        trace = self.trace if stall is None else stall.marked_trace()
+        return _save(Path(folder), name, self.story(), trace)
 
 
 def _save(folder: Path, name: str, text: str, trace: Trace) -> tuple[Path, Path]:
@@ -317,13 +339,19 @@ def shrink_run(
         if violation.property == property_name
     )
     summary = f"{property_name}: {explanation}"
+    trace, cause = rerun.trace, None
+    if _is_liveness(model, property_name) and not runs_programs(model):
+        cause = cause_of_stall(model, rerun, property_name, steps_max)
+        trace = trace.prefix(len(trace))
+        trace.meta |= {"property": property_name, "explanation": explanation}
     return ShrunkSchedule(
         summary,
         rerun.schedule,
-        rerun.trace,
+        trace,
         len(run.schedule),
         rerun.duration_ms,
         property=property_name,
+        cause=cause,
     )
 
 

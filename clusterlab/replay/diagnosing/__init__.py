@@ -3,7 +3,7 @@
 | question | module |
 |---|---|
 | Which step was wrong, and which others are worth reading? | `clues`, `log_clues` |
-| Where is the cluster stuck? | `stalls` |
+| Which node is stuck, and why? | `stalls`, `stall_story`, `overrides` |
 | Which lines of a step are shown? | `suspects` |
 | What does the user see? | `diagnosis`, with `walkthrough` |
 """

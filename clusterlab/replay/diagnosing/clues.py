@@ -39,6 +39,8 @@ class Clue(NamedTuple):
     """A field whose declaration is shown."""
     sent: str | None = None
     """The name of a message class, if sending that message is what matters."""
+    method: str | None = None
+    """The name of a method that is shown before all others."""
 
 
 def is_less(first: Any, second: Any) -> bool:

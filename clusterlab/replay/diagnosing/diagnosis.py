@@ -4,13 +4,13 @@ A report names a suspect only if the run shows that the step was wrong. Otherwis
 shows the facts: the run or the stuck state, and the code of the steps that those facts involve.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.node import Node
+from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
 from clusterlab.replay.diagnosing.clues import (
     Clue,
@@ -20,7 +20,8 @@ from clusterlab.replay.diagnosing.clues import (
     outdated_messages,
 )
 from clusterlab.replay.diagnosing.log_clues import log_clues, snapshots
-from clusterlab.replay.diagnosing.stalls import Stall, behavior, until_stuck
+from clusterlab.replay.diagnosing.stall_story import StallStory
+from clusterlab.replay.diagnosing.stalls import Cause, Stall, behavior
 from clusterlab.replay.diagnosing.suspects import Suspect, excerpt, excerpts
 from clusterlab.replay.diagnosing.walkthrough import (
     brief_changes,
@@ -33,14 +34,26 @@ from clusterlab.replay.diagnosing.walkthrough import (
 from clusterlab.replay.replicas import LogDiagrams, fields_determining
 from clusterlab.replay.source_lines import WIDTH
 from clusterlab.replay.steps import RecordedStep, recorded_steps
+from clusterlab.replay.story import Story
 
 BODY_LINES = 42
 """The lines between a report's first sentence and its closing command."""
 CODE_LINES, OUTLINE_LINES_MIN = 29, 8
-STATE_LINES_MAX, REPEATS_MAX, FAULTS_MAX = 8, 2, 4
+STATE_LINES_MAX, FAULTS_MAX = 6, 4
+STALL_CODE_LINES = 26
+"""A stall's code gets at least this many lines, even if its report then needs a larger screen."""
 NO_SUSPECT = (
     "The run doesn't show which step is wrong, so there is no suspect. These are the facts."
 )
+
+
+class StallReplay(NamedTuple):
+    """What a view shows of a stall."""
+
+    trace: Trace
+    """The run up to the end of a loop, whose start is in `meta["loop_from"]`."""
+    story: Story
+    stuck: NodeId | None
 
 
 @dataclass(frozen=True)
@@ -80,13 +93,16 @@ class Diagnosis:
     :meta private:
     """
 
+    stall: StallReplay | None = field(default=None, repr=False, kw_only=True)
+    """:meta private:"""
+
     @property
     def is_stall(self) -> bool:
         """Whether the run ends without progress, and not with a violation in its last step.
 
         :meta private:
         """
-        return bool(self.full_body)
+        return self.stall is not None
 
     def step(self, number: int | None = None) -> RecordedStep:
         """Return the step with this number, or by default the first one whose code is shown."""
@@ -192,6 +208,8 @@ def diagnose_stall(
     faults: Sequence[str],
     *,
     is_consensus: bool = False,
+    cause: Cause = Cause(),  # noqa: B008 - immutable
+    evidence: Callable[[Sequence[RecordedStep]], Iterable[Clue]] = lambda _: (),
 ) -> Diagnosis:
     """Explain a run that violates a liveness property, or that ends without a violation to shrink.
 
@@ -202,15 +220,15 @@ def diagnose_stall(
         end_ms: The time at which the run ended.
         faults: A heading, followed by the lines that list the run's faults.
         is_consensus: As in `diagnose_trace`.
+        cause: What a search has established about the stall.
+        evidence: A function that returns the caller's own clues. It gets a sample of the steps,
+            in which those that concern the stuck node come first.
     """
-    examined, end_ms = until_stuck(trace, end_ms)
-    steps = recorded_steps(examined, nodes)
-    stall, diagrams = Stall(steps, end_ms), LogDiagrams()
+    stall, diagrams = Stall(trace, nodes, end_ms, summary, cause), LogDiagrams()
+    examined, steps, story = stall.trace, stall.steps, StallStory(stall)
     logs = log_diagram(diagrams, nodes, stall.last.values(), "Logs:")
     cut = "" if examined is trace else " (the report skips the rest of this long run)"
-    state = f"State at {end_ms:,.0f} ms{cut}:"
-    repeating = f"Messages that keep arriving in the last {stall.window_ms:,.0f} ms:"
-    repeats = list(stall.repeats()) or ["  none"]
+    state = f"State at {stall.end_ms:,.0f} ms{cut}:" if end_ms else "State at the end:"
     states = list(stall.brief_states())
     if sum(map(len, states)) > STATE_LINES_MAX:
         more = len(states) - STATE_LINES_MAX
@@ -223,36 +241,35 @@ def diagnose_stall(
         *preface,
         *broadcasts[-FAULTS_MAX:],
         *stall.crashes(),
+        *story.lines(),
         state,
         *(line for lines in states for line in lines),
         *stall.expired_timers(),
-        repeating,
-        *"\n".join(repeats[:REPEATS_MAX]).splitlines(),
     ]
     whole = [
         *faults,
         *broadcasts,
+        *story.lines(),
         "",
         state,
         *stall.states(),
         *stall.expired_timers(),
         *logs,
         *diagrams.legend(),
-        "",
-        repeating,
-        *repeats,
     ]
     clues = [*exceptions(steps), *log_clues(steps, nodes, is_consensus=is_consensus)]
     clues = [
+        *evidence(stall.samples()),
         *(clues[:2] if is_consensus else ()),
         *(c for c in clues if c.is_wrong),
         *stall.clues(),
     ]
-    suspect, code = _code(clues, BODY_LINES - len(facts) - 3)
+    suspect, code = _code(clues, max(STALL_CODE_LINES, BODY_LINES - len(facts) - 3))
     short, full = (
         _diagnosis(summary, trace, steps, suspect, code, (f, []), whole) for f in (facts, whole)
     )
-    return replace(short, full_body=full.body, preface=preface)
+    replay = stall.marked_trace(), story.story(summary), stall.stuck
+    return replace(short, full_body=full.body, preface=preface, stall=StallReplay(*replay))
 
 
 def _last_step(step: RecordedStep) -> Clue:

@@ -1,23 +1,29 @@
-"""Describe a stall: the state in which the nodes are stuck, and the messages that keep repeating.
+"""Find the steps that explain a stall: the way in, and the loop that the stuck node ends up in.
 
 The end of a run doesn't show which node should have acted, so all of these clues are only facts.
+`stall_story.py` puts the steps into words.
 """
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
+from itertools import pairwise
+from math import inf
 from textwrap import wrap
-from typing import Any
+from typing import Any, NamedTuple
 
-from clusterlab.core.node import WORLD, NodeId
+from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import sort_key
 from clusterlab.replay.changes import abbreviate, fields_of
 from clusterlab.replay.diagnosing.clues import Clue, forgotten_fields
+from clusterlab.replay.diagnosing.overrides import overridden_method
 from clusterlab.replay.diagnosing.walkthrough import brief_changes
 from clusterlab.replay.replicas import fields_determining
 from clusterlab.replay.source_lines import WIDTH, is_framework_field
-from clusterlab.replay.steps import RecordedStep, surviving_state
+from clusterlab.replay.steps import RecordedStep, recorded_steps, surviving_state
+from clusterlab.replay.story import nodes_named_in
 
 WINDOW_MS = 1_000.0
 """How much of the end of the run to search for repeating messages."""
@@ -27,13 +33,47 @@ STEPS_MAX = 30_000
 """A run with more steps than this is a flood of messages or timers."""
 REPEATS_MIN = 2
 VALUE_MAX = 50
+LOOP_STEPS_MAX, WAY_IN_STEPS_MAX = 5, 3
+"""How many steps a story has from the loop, and from the time before it."""
+BEFORE_THE_RUN = -1.0
+
+
+class Cause(NamedTuple):
+    """What a search has established about a stall, beyond its trace."""
+
+    stuck: tuple[NodeId, ...] = ()
+    """The nodes that keep the property from holding, if their fields show that."""
+    turn_ms: float | None = None
+    """The moment after which no future finished, or `BEFORE_THE_RUN`."""
+    futures: int = 0
+    """The number of futures that were tried from that moment."""
 
 
 class Stall:
-    """The end of a run that didn't make enough progress."""
+    """A run that didn't make enough progress.
 
-    def __init__(self, steps: Sequence[RecordedStep], end_ms: float) -> None:
-        self.steps = steps
+    Args:
+        trace: The run. If a search has found a loop in it, `meta["loop_from"]` is the first event
+            of the loop's last repetition.
+        nodes: All servers and clients in their initial state.
+        end_ms: The time at which the run ended.
+        explanation: What is still missing at the end.
+        cause: What else is known.
+    """
+
+    def __init__(
+        self,
+        trace: Trace,
+        nodes: Sequence[Node],
+        end_ms: float,
+        explanation: str = "",
+        cause: Cause = Cause(),  # noqa: B008 - immutable
+    ) -> None:
+        self.whole_trace, self.cause, self._explanation = trace, cause, explanation
+        self.trace, self.end_ms = until_stuck(trace, end_ms)
+        """The part of the run that is examined."""
+        self.steps = steps = recorded_steps(self.trace, nodes)
+        end_ms = self.end_ms
         self.window_ms = min(WINDOW_MS, end_ms)
         self.last = {step.node: step for step in steps}
         self.clients = {step.node for step in steps if step.has_output("invoke")}
@@ -80,6 +120,177 @@ class Stall:
             self.lost[step.node].update(map(type, pending))
             pending.clear()
 
+    # --- Who is stuck, and since when ---
+
+    @cached_property
+    def _last_moment(self) -> list[AnyEvent]:
+        """The losses and the steps after which no future finished."""
+        losses = [event for event in self.trace.of("drop") if event.at_ms == self.cause.turn_ms]
+        steps = [step for step in self.steps if step.event.at_ms == self.cause.turn_ms]
+        crashes = [step.event for step in steps if step.crashes]
+        return [*crashes, *losses, *(step.event for step in steps if step.number)]
+
+    @cached_property
+    def stuck(self) -> NodeId | None:
+        """The node that the story is about, or None if the whole cluster is stuck."""
+        running = [name for name, step in self.last.items() if not step.crashes]
+        named = [name for name in nodes_named_in(self._explanation, self.trace) if name in running]
+        if not self.cause.stuck:
+            return named[0] if named and len(named) < max(len(running), 2) else None
+        hit = {name for event in self._last_moment for name in _ends_of(event)}
+        order = [*named, *self.cause.stuck]
+        return min(self.cause.stuck, key=lambda name: (name not in hit, order.index(name)))
+
+    @cached_property
+    def turn(self) -> AnyEvent | None:
+        """The loss or the step after which the run could no longer finish, if that is known."""
+        return min(
+            self._last_moment, key=lambda event: self.stuck not in _ends_of(event), default=None
+        )
+
+    @cached_property
+    def turning_step(self) -> RecordedStep | None:
+        """The step of the turn. For a loss, it is the step that sent the message."""
+        if (turn := self.turn) is None:
+            return None
+        if turn.kind != "drop":
+            return next(step for step in self.steps if step.event.seq == turn.seq)
+        sent = turn.cause
+        while sent is not None and self.trace[sent].kind == "duplicate":
+            sent = self.trace[sent].cause
+        return next((s for s in self.steps if any(e.seq == sent for e in s.outputs)), None)
+
+    @property
+    def turns_at_crash(self) -> bool:
+        """Whether the turn is a crash."""
+        step, turn = self.turning_step, self.turn
+        return step is not None and turn is not None and turn.kind != "drop" and step.crashes
+
+    def concerns(self, step: RecordedStep) -> bool:
+        """Whether a step is the stuck node's, handles a message of that node, or sends it one."""
+        receivers = (data["dst"] for data in step.sends)
+        return self.stuck in (None, step.node, step.src) or self.stuck in receivers
+
+    def _kind(self, step: RecordedStep) -> tuple[Any, ...]:
+        """Like `behavior`, but tell the stuck node from the others."""
+        ends = step.node, step.src, *(data["dst"] for data in step.sends)
+        place = ends.index(self.stuck) if self.stuck is not None and self.stuck in ends else -1
+        return behavior(step), min(place, 2)
+
+    # --- The loop ---
+
+    @cached_property
+    def is_deadlock(self) -> bool:
+        """Whether nothing more can happen."""
+        if self.trace is not self.whole_trace or any(self.timers.values()):
+            return False
+        ended = {event.cause for event in self.trace.of("deliver", "drop")}
+        sends = (event for event in self.trace.of("send") if event.data["dst"] != WORLD)
+        return "loop_from" not in self.trace.meta and all(event.seq in ended for event in sends)
+
+    @property
+    def is_left_alone(self) -> bool:
+        """Whether other nodes keep taking steps, while the stuck node takes none."""
+        is_active = any(step.node == self.stuck for step in self.recent)
+        return bool(self.repeating) and not (is_active or self.timers[self.stuck or ""])
+
+    @cached_property
+    def repeating(self) -> list[RecordedStep]:
+        """The last step of each kind that goes on until the end, in order."""
+        if (first := self.trace.meta.get("loop_from")) is not None:
+            return [step for step in self.steps if step.event.seq >= first]
+        if self.is_deadlock:
+            return []
+        faults_ms = max((event.at_ms for event in self.trace.select(FAULT_KINDS)), default=0.0)
+        by_kind: dict[tuple[Any, ...], list[RecordedStep]] = defaultdict(list)
+        for step in self.steps:
+            if step.event.at_ms >= faults_ms + (self.end_ms - faults_ms) / 4 and step.input:
+                by_kind[self._kind(step)].append(step)
+        lasting = [steps[-1] for steps in by_kind.values() if self._goes_on(steps)]
+        return sorted(lasting, key=lambda step: step.number)
+
+    def _goes_on(self, steps: Sequence[RecordedStep]) -> bool:
+        """Whether steps of one kind recur, and the next one isn't long overdue."""
+        times = [step.event.at_ms for step in steps]
+        longest_ms = max((later - earlier for earlier, later in pairwise(times)), default=0.0)
+        return len(times) > REPEATS_MIN and self.end_ms - times[-1] <= 2 * longest_ms
+
+    @cached_property
+    def loop(self) -> list[RecordedStep]:
+        """One step of each main kind from the loop's last repetition, causes before effects."""
+        order = {behavior(step): place for place, (step, _) in enumerate(self.exchanges())}
+        own = [step for step in self.repeating if self.concerns(step)]
+        if self.stuck in self.clients:  # the servers may be stuck on its behalf
+            own += [step for step in self.repeating if not self._is_routine(step)]
+        kinds = {self._kind(step): step for step in own}
+        ranked = sorted(kinds.values(), key=lambda s: order.get(behavior(s), len(order)))
+        ranked.sort(key=lambda step: self.stuck not in (step.node, step.src))
+        if not (main := ranked[:LOOP_STEPS_MAX]):
+            return []
+        wanted, start = {*map(self._kind, main)}, min(main, key=lambda step: step.number)
+        first = self.trace.meta.get("loop_from", 0)
+        unseen = wanted - {self._kind(start)}
+        while start.message is not None and (origin := start.origin) is not None:
+            if self._kind(origin) not in unseen or origin.event.seq < first:
+                break
+            start = origin
+            unseen.discard(self._kind(start))
+        later = (step for step in self.steps if step.number >= start.number)
+        return self._first_of_kinds(step for step in later if self._kind(step) in wanted)
+
+    def _first_of_kinds(self, steps: Iterable[RecordedStep]) -> list[RecordedStep]:
+        first: dict[tuple[Any, ...], RecordedStep] = {}
+        for step in steps:
+            first.setdefault(self._kind(step), step)
+        return list(first.values())
+
+    def marked_trace(self) -> Trace:
+        """Return the part of the run that the story covers, with the start of its loop."""
+        trace = self.trace.prefix(len(self.trace))
+        if self.loop:
+            trace.meta.setdefault("loop_from", self.loop[0].event.seq)
+        return trace
+
+    # --- The way in ---
+
+    @cached_property
+    def way_in(self) -> list[RecordedStep]:
+        """The step of the turn, and the last steps before the loop that concern the stuck node."""
+        looping = {(step.node, behavior(step)[1:3]) for step in self.loop}
+        end = self.trace.meta.get("loop_from", self.loop[0].event.seq if self.loop else None)
+        before = [step for step in self.steps if step.number and step.event.seq < (end or inf)]
+        turning = [step for step in before if step is self.turning_step]
+        for step in turning[:1] if self.turn is not None and self.turn.kind == "drop" else ():
+            is_reply = step.message is not None and step.src == self.stuck
+            turning += [step.origin] if is_reply and step.origin and step.origin.number else []
+        after = [s for s in before if self.turn is None or s.event.seq > self.turn.seq]
+        restarts = [s for s in after if s.event.kind == "restart"]
+        crashed = self.turn.node if self.turn is not None and self.turns_at_crash else None
+        restarts = [step for step in restarts if step.node == crashed][:1]
+        others = [s for s in after if self.concerns(s)]
+        others = [s for s in others if (s.node, behavior(s)[1:3]) not in looping]
+        count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(turning) - len(restarts)
+        others = [step for step in others if step.input is not None and step not in restarts]
+        others = self._first_of_kinds(reversed(others))[:count]
+        return sorted([*turning, *restarts, *others], key=lambda step: step.number)
+
+    def samples(self) -> list[RecordedStep]:
+        """Return a few steps of each kind. Those that are closest to the stuck node come first."""
+        turn = self.turning_step.number if self.turning_step is not None else inf
+        steps = [step for step in self.steps if step.input is not None]
+        found = [
+            *self.loop,
+            *self._first_of_kinds(step for step in steps if step.number >= turn),
+            *self._first_of_kinds(reversed(steps)),
+            *self._first_of_kinds(step for step in reversed(steps) if step.number < turn),
+        ]
+        return sorted(
+            dict.fromkeys(found),
+            key=lambda s: (self.stuck not in (s.node, s.src), not self.concerns(s)),
+        )
+
+    # --- The state at the end ---
+
     def crashes(self) -> list[str]:
         """Describe the last crash of each node."""
         crashes = {step.node: step for step in self.steps if step.crashes}
@@ -119,20 +330,31 @@ class Stall:
 
     def brief_states(self) -> Iterator[list[str]]:
         """Describe the main fields of the nodes that may be stuck, in up to two lines each."""
-        for name, step in self.last.items():
+        involved = {self.stuck, *(step.node for step in (*self.way_in, *self.loop))}
+        is_local = self.stuck is not None and self.stuck not in self.clients
+        for name, step in sorted(self.last.items(), key=lambda pair: pair[0] != self.stuck):
+            if is_local and name not in involved:
+                continue
             node, state = step.after, surviving_state(step).state()
             own = [f for f in state if not is_framework_field(node, f)]
             if step.replicas[1]:
                 own = [f for f in own if state[f] is not None and not _is_empty(state[f])]
                 own.sort(key=lambda f: len(_short_value(state[f])) > 20)
+            if is_local:
+                own.sort(key=lambda f: not _has_entry(state[f], self.stuck))
             if step.number and name not in self.idle:
-                yield _wrap(self._state(name, own))
+                yield _wrap(self._state(name, own, is_brief=is_local))
 
-    def _state(self, name: NodeId, fields: list[str]) -> str:
+    def _state(self, name: NodeId, fields: list[str], *, is_brief: bool = False) -> str:
         step, node = self.last[name], surviving_state(self.last[name]).state()
         timers = sorted(abbreviate(timer).removesuffix("()") for timer in self.timers[name])
         status = "down" if step.crashes else f"timers: {', '.join(timers) or 'none'}"
-        values = ", ".join(f"{field}={_short_value(node[field])}" for field in fields)
+        values = ", ".join(
+            f"{field}[{self.stuck!r}]={_short_value(node[field][self.stuck])}"
+            if is_brief and _has_entry(node[field], self.stuck)
+            else f"{field}={_short_value(node[field])}"
+            for field in fields
+        )
         return f"  {name} ({status}): {values}".rstrip(": ")
 
     def exchanges(self) -> list[tuple[RecordedStep, int]]:
@@ -167,21 +389,41 @@ class Stall:
         """Whether such steps were just as common while operations were still finishing."""
         return self._healthy[behavior(step)] >= self._recent_counts[behavior(step)] / 2
 
-    def repeats(self) -> Iterator[str]:
-        """Describe the messages that keep arriving, and how their receivers react."""
-        arrivals = [(s, n) for s, n in self.exchanges() if s.src and s.node not in self.clients]
-        unusual = [(s, n) for s, n in arrivals if s.src in self.clients or not self._is_routine(s)]
-        for step, count in unusual or arrivals:
-            replies = [data["msg"] for data in step.sends if data["dst"] == step.src]
-            effect = f"changes {', '.join(step.changed)}" if step.changed else "no change"
-            reply = f"replies {_message(replies[0])}" if replies else "no reply"
-            example = f"{step.src} -> {step.node} {_message(step.message)}"
-            others = {s.src for s in self.recent if s.src and behavior(s) == behavior(step)}
-            also = ", ".join(sorted(others - {step.src}))
-            also = also and f" (other senders: {also})"
-            yield "\n".join(_wrap(f"  {count:,} like {example}: {effect}, {reply}{also}"))
+    # --- The code ---
 
     def clues(self) -> Iterator[Clue]:
+        """Yield the steps whose code is worth reading, the most promising first."""
+        yield from self._overrides()
+        general = list(self._general_clues())
+        if self.stuck is None or self.stuck in self.clients:
+            turning = [Clue(step) for step in self.way_in[:2] if self.turn is not None]
+            yield from [*general[:2], *turning, *general[2:]]
+            return
+        told = [*self.loop, *reversed(self.way_in)]
+        near = {self.stuck, *(step.node for step in told), *self._partners()}
+        for clue in general:
+            is_local = clue.step.node in near and clue.step.message is None
+            if clue.reason and (is_local or self.concerns(clue.step)):
+                yield clue
+        yield from map(Clue, sorted(told, key=lambda step: self.stuck not in (step.node, step.src)))
+        yield from (Clue(step) for step in self.samples() if self.concerns(step))
+        yield from (Clue(step) for step in self.samples() if step.node in near and not step.src)
+
+    def _partners(self) -> set[NodeId]:
+        """Return the nodes that the stuck node has exchanged its last messages with."""
+        sent = [step.node for step in self.steps if step.src == self.stuck]
+        received = [step.src for step in self.steps if step.node == self.stuck and step.src]
+        return {*sent[-1:], *received[-1:]}
+
+    def _overrides(self) -> Iterator[Clue]:
+        """Yield a step for each method that the user's subclass overrides."""
+        seen: set[str] = set()
+        for step in self.samples():
+            if (method := overridden_method(step, seen)) is not None:
+                seen.add(method)
+                yield Clue(step, method=method)
+
+    def _general_clues(self) -> Iterator[Clue]:
         """Yield the steps that restart a node, keep repeating, or make the last changes."""
         yield from self._missing_timers()
         expired = [
@@ -253,16 +495,22 @@ def behavior(step: RecordedStep) -> tuple[Any, ...]:
     return type(step.after), step.event.kind, kind(trigger), sent, tuple(step.changed)
 
 
+def _ends_of(event: AnyEvent) -> tuple[NodeId | None, ...]:
+    """Return an event's node, and the sender of its message."""
+    has_sender = event.kind in ("deliver", "drop")
+    return (event.node, event.data["src"]) if has_sender else (event.node,)
+
+
+def _has_entry(value: Any, name: NodeId | None) -> bool:
+    return isinstance(value, Mapping) and name in value
+
+
 def _wrap(text: str) -> list[str]:
     return wrap(text, WIDTH, subsequent_indent=" " * 6, max_lines=2, placeholder=" …")
 
 
 def _is_empty(value: Any) -> bool:
     return isinstance(value, Collection) and not value
-
-
-def _message(message: Any) -> str:
-    return abbreviate(message, exact=True, most=80)
 
 
 def _short_value(value: Any) -> str:
@@ -282,6 +530,8 @@ def until_stuck(trace: Trace, end_ms: float) -> tuple[Trace, float]:
 
     A stalled cluster may repeat itself for thousands of steps, which take long to reconstruct.
     """
+    if "loop_from" in trace.meta:
+        return trace, end_ms
     steps = trace.of("deliver", "fire")
     if len(steps) > STEPS_MAX:
         return _until(trace, _during_flood(steps))

@@ -135,6 +135,8 @@ def _by_relevance(
         is_predicate = any(e.result in ("returns True", "returns False") for e in statements)
         decides = any(e.outcomes for e in statements)
         is_upper = function[:2] in layers
+        if function.function == clue.method:
+            return 0
         if function.function == "on_message" and not has_effect and len(statements) <= 3:
             return -1  # it only passes the call on
         is_input = bool(called_by) and not has_effect and called_by <= direct | callers
@@ -152,7 +154,8 @@ def _by_relevance(
     def order(statements: list[ExecutedLine]) -> tuple[int, ...]:
         """The most derived class comes first."""
         first = statements[0]
-        return rank(statements), layers.get(first.call[:2], len(layers)), first.invocation
+        depth = layers.get(first.call[:2], len(layers))
+        return first.call.function != clue.method, rank(statements), depth, first.invocation
 
     return sorted((call for call in calls if rank(call) >= 0), key=order)
 

@@ -144,7 +144,7 @@ export class ClusterView {
     this.past = past;
     this.live = past.live;
     if (this.live && !past.stopped) this.readyTimer = setInterval(() => this.keepAlive(), KEEPALIVE_MS);
-    this.finding = past.finding ? { ...past.finding, at_ms: null } : null;
+    this.finding = past.finding ? { ...past.finding, at_ms: null, loop_ms: null } : null;
     this.timeline = new Timeline(JSON.parse(past.base), this.live, past.foresees_losses);
     this.history = new History(past);
     for (const r of this.timeline.base) this.history.add(r);
@@ -335,7 +335,10 @@ export class ClusterView {
     timeline.add(records);
     for (const r of records) if (r.seq > last) this.history.add(r);
     if (this.live) this.history.trim();
-    if (this.finding) this.finding.at_ms = timeline.due[timeline.seek(this.finding.seq) - 1] ?? null;
+    if (!this.finding) return;
+    const timeOf = (seq) => timeline.due[timeline.seek(seq) - 1] ?? null;
+    this.finding.at_ms = timeOf(this.finding.seq);
+    this.finding.loop_ms = "loop_from" in this.finding ? timeOf(this.finding.loop_from) : null;
   }
 
   add(content) {

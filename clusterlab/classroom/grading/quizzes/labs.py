@@ -105,6 +105,8 @@ def _find_damage(exercise: Exercise, source: Source) -> Damage | None:
             return None
         for check in _searches(exercise):
             result = check(answer, lambda _: None)
+            if result.stall:
+                continue  # its story leaves out most steps, so a quiz can't ask about them
             story, name, steps = result.story, result.broken, steps_of(result.story)
             for key, harm in damage(exercise.name).items():
                 kind, _, words = key.partition(", ")  # the protocol's own assertions count too

@@ -73,13 +73,14 @@ class ExerciseTask(Task):
             return "Doesn't terminate"
         if NOT_IDEMPOTENT in verdict.sentence:
             return "Changes its state each time that a duplicate message arrives"
+        how = f": {verdict.grading.stall}" if verdict.grading.stall else ""
         if rule := rules(self.name).get(broken or ""):
-            return f"Breaks the rule that {rule}"
+            return f"Breaks the rule that {rule}{how}"
         if test:
             is_wrong = verdict.failure_kind == "unit test" or broken == UNIT_TEST_FAILED
             return f"{'Fails' if is_wrong else 'Raises an error in'} the test “{test}”"
         if broken is not None and broken not in UNNAMED_PROPERTIES:
-            return f"Violates the property {broken}"
+            return f"Violates the property {broken}{how}"
         titles = {HANDLERS_SUCCEED: "Raises an error in a run", NO_PROGRESS: "Makes no progress"}
         return titles.get(broken or "") or " ".join(verdict.sentence.split())
 

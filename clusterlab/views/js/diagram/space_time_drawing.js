@@ -8,6 +8,7 @@ import { drawSelected } from "./causes.js";
 import { AXIS, GUTTER, RIGHT, TOP } from "./margins.js";
 import { drawHops } from "./path.js";
 
+const LOOP_LABEL = "↻ endless loop";
 const TICK_GAP = 110; // the shortest distance between two ticks of the axis, in px
 const DOTS_SHOWN = 500; // with more records in the window, minor events get no dot
 const MARKS_SHOWN = 1500; // with more marks in the window, only faults are drawn
@@ -200,10 +201,18 @@ export class SpaceTimeDrawing {
     return partitionButtons;
   }
 
-  // Mark the time of the violation and the nodes involved.
+  // Mark the time of the violation and the nodes involved. A loop's last repetition is shaded.
   drawFinding({ c, theme, x, y, finding, height, step }) {
     if (!finding || finding.at_ms === null) return;
     const at = x(finding.at_ms);
+    if (finding.loop_ms !== null && at > GUTTER) {
+      const from = Math.max(GUTTER, x(finding.loop_ms));
+      c.beginPath();
+      c.rect(from, TOP - 6, at - from, height - AXIS - TOP + 6);
+      drawPath(c, null, { fill: theme.bad, alpha: 0.1 });
+      const width = this.textWidth(c, LOOP_LABEL);
+      writeText(c, LOOP_LABEL, Math.max(GUTTER, Math.min(from, at - width)), 11, theme.bad);
+    }
     strokeLine(c, { line: theme.bad, width: 2 }, [at, TOP - 6], [at, height - AXIS]);
     for (const name of finding.nodes) {
       const lane = y.get(name);

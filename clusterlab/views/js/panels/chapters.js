@@ -1,5 +1,6 @@
 // A guided replay: one caption at a time, with buttons that move to the next or previous chapter.
-// A counterexample is a guided replay whose last chapter is the violation.
+// A counterexample is a guided replay whose last chapter is the violation. If the run ends in a loop, the
+// chapters from `finding.loop_from` on are its last repetition.
 
 import { html, msText, pushButton, put, putText } from "../dom.js";
 
@@ -50,6 +51,17 @@ export class ChapterPanel {
         put(this.toggle, "aria-expanded", !this.list.hidden);
       },
     });
+    this.loopStart = chapters.findIndex(({ seq }) => seq >= (finding?.loop_from ?? Infinity));
+    this.loop = pushButton({
+      class: "cl-button cl-loop",
+      "data-do": "repeat-loop",
+      hidden: true,
+      text: "↻ Endless loop",
+      title: "Go back to the first step of the loop",
+      onclick: () => this.open(this.loopStart),
+    });
+    for (const [index, item] of this.items.entries())
+      put(item, "data-loop", this.isInLoop(index) && !chapters[index].violation);
     this.state = finding ? stateTable(finding) : null;
     this.element = html(
       "section",
@@ -60,6 +72,7 @@ export class ChapterPanel {
         this.back,
         this.next,
         this.counter,
+        this.loop,
         finding ? html("strong", { class: "cl-storyhead", text: `Violated: ${finding.property}` }) : null,
         html("span", { class: "cl-spring" }),
         view.source.create(),
@@ -68,6 +81,10 @@ export class ChapterPanel {
       this.list,
       this.caption,
     );
+  }
+
+  isInLoop(index) {
+    return this.loopStart >= 0 && index >= this.loopStart;
   }
 
   // Go to the next chapter (by = 1) or the previous one (by = -1). The first chapter follows the last.
@@ -159,6 +176,7 @@ export class ChapterPanel {
     const when = tense === "past" ? `Earlier, at ${msText(view.timeline.due[count - 1] ?? 0)}: ` : "";
     putText(this.caption, tense === "future" ? "…" : when + (chapters[index]?.text ?? "The run starts here."));
     put(this.caption, "data-tense", tense);
+    this.loop.hidden = !this.isInLoop(index);
     putText(this.counter, index < 0 ? "" : `${index + 1} of ${chapters.length}`);
     putText(this.next, last ? "Replay step by step" : "Next ›");
     put(this.next, "title", last ? "Go to the first step (>)" : "Next step (>)");

@@ -1,0 +1,192 @@
+"""Tell a stall in a few sentences: what went wrong for the stuck node, and what repeats since."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from textwrap import wrap
+from typing import NamedTuple
+
+from clusterlab.core.display.words import join_with_and, pluralize
+from clusterlab.core.node import NodeId
+from clusterlab.core.trace_events import AnyEvent
+from clusterlab.core.values import equal
+from clusterlab.replay.changes import abbreviate
+from clusterlab.replay.diagnosing.stalls import BEFORE_THE_RUN, Stall
+from clusterlab.replay.diagnosing.walkthrough import brief_changes
+from clusterlab.replay.source_lines import WIDTH, is_framework_field
+from clusterlab.replay.steps import RecordedStep, lost_fields
+from clusterlab.replay.story import Sentence, Story, describe_input
+
+MESSAGE_MAX = 90
+
+
+class StallSummary(NamedTuple):
+    """A stall in a sentence or two."""
+
+    gist: str
+    """What happens in this run."""
+    pattern: str
+    """The same as a clause without names or values, so that equal mistakes read alike."""
+
+
+class _Line(NamedTuple):
+    seq: int
+    node: NodeId
+    number: int | None
+    """The number of the step. A loss has none."""
+    text: str
+
+
+class StallStory:
+    """The story of a stall, as a report, a view and a teacher's table each need it."""
+
+    def __init__(self, stall: Stall) -> None:
+        self._stall = stall
+        self._way_in = [self._step_line(step) for step in stall.way_in]
+        if (turn := stall.turn) is not None:
+            lines = {line.seq: line for line in self._way_in}
+            line = lines.get(turn.seq) or _Line(turn.seq, turn.node or "", None, self._turn() + ".")
+            lines[turn.seq] = line._replace(text=f"{line.text} {self._futures()}")
+            self._way_in = sorted(lines.values())
+        self._loop = [self._step_line(step) for step in stall.loop]
+
+    def story(self, end: str) -> Story:
+        """Return the sentences for a guided replay, which ends with `end`."""
+        sentences = [Sentence(line.seq, line.node, line.text) for line in self._way_in]
+        for index, line in enumerate(self._loop):
+            text = line.text if index else f"{self._repeats()}. {line.text}"
+            sentences.append(Sentence(line.seq, line.node, text))
+        return Story(tuple(sentences), " ".join(filter(None, [*self._outcome(), end])))
+
+    def lines(self) -> Iterator[str]:
+        """Yield the story for a report, with the numbers of its steps."""
+        stuck = self._stall.stuck
+        if self._way_in:
+            yield f"How {stuck} gets stuck:" if stuck else "How the run gets stuck:"
+            yield from _numbered(self._way_in)
+        if self._loop:
+            yield f"{f'{stuck} is stuck. ' if stuck and not self._way_in else ''}{self._repeats()}:"
+            yield from _numbered(self._loop)
+        yield from wrap(" ".join(self._outcome()), WIDTH)
+
+    def summary(self) -> StallSummary:
+        """Return the short forms of the story."""
+        return StallSummary(self._gist(), self._pattern())
+
+    def _gist(self) -> str:
+        stall = self._stall
+        turn = f"{self._turn()}. " if stall.turn is not None else ""
+        return f"{turn}In the end, {self._ending(stall.stuck, has_values=True)}."
+
+    def _pattern(self) -> str:
+        turn, ending = self._stall.turn, self._ending(self._stall.stuck and "the stuck node")
+        if turn is not None and turn.kind == "drop":
+            again = " again" if self._was_lost_before(turn) else ""
+            return f"after {type(turn.data['msg']).__name__} is lost{again}, {ending}"
+        return f"after a crash, {ending}" if self._stall.turns_at_crash else ending
+
+    # --- sentences ---
+
+    def _turn(self) -> str:
+        stall, event = self._stall, self._stall.turn
+        assert event is not None
+        if event.kind != "drop":
+            text = describe_input(event, MESSAGE_MAX, exact=True)
+            step = stall.turning_step
+            crashes = step is not None and step.crashes and step.input is not None
+            return f"{text}, and crashes" if crashes else text
+        src, message = event.data["src"], event.data["msg"]
+        again = " again" if self._was_lost_before(event) else ""
+        why = f", because {event.node} is down" if event.data["why"] == "dead" else ""
+        text = f"{_short(message)} from {src} to {event.node} is lost{again}{why}"
+        is_resent = any(
+            sent.node == src and sent.data["dst"] == event.node and equal(sent.data["msg"], message)
+            for sent in stall.whole_trace.of("send")
+            if sent.seq > (event.cause or event.seq)
+        )
+        return text if is_resent else f"{text}, and {src} never sends it again"
+
+    def _was_lost_before(self, loss: AnyEvent) -> bool:
+        assert loss.kind == "drop"
+        return any(
+            other.node == loss.node and equal(other.data["msg"], loss.data["msg"])
+            for other in self._stall.trace.of("drop")
+            if other.seq < loss.seq
+        )
+
+    def _futures(self) -> str:
+        count = self._stall.cause.futures
+        return (
+            f"Until then, the run could finish. From here, none of {count} futures without further "
+            "faults does."
+        )
+
+    def _repeats(self) -> str:
+        count = len(self._loop)
+        steps = "this step keeps" if count == 1 else f"these {count} steps keep"
+        return f"In the end, {steps} repeating"
+
+    def _outcome(self) -> Iterator[str]:
+        stall = self._stall
+        if stall.is_deadlock:
+            yield "This is a deadlock: no message is in flight, and no timer is set."
+        elif stall.stuck and stall.is_left_alone:
+            yield f"Other nodes go on, but they send {stall.stuck} nothing, and it has no timer."
+        if stall.cause.turn_ms == BEFORE_THE_RUN:
+            futures = pluralize(stall.cause.futures, "run")
+            yield f"No temporary fault is to blame: none of {futures} without them finishes either."
+
+    def _ending(self, subject: str | None, *, has_values: bool = False) -> str:
+        """Say what the stuck node keeps doing, or else all nodes."""
+        stall = self._stall
+        if stall.is_deadlock:
+            return "nothing more happens"
+        own = [step for step in stall.repeating if stall.stuck in (None, step.node)]
+        inputs = [step.message for step in own if step.message is not None]
+        outputs = [data["msg"] for step in own for data in step.sends]
+
+        def listed(messages: Sequence[object]) -> str:
+            last = {type(message).__name__: message for message in messages}
+            return join_with_and([_short(last[n]) if has_values else n for n in sorted(last)])
+
+        if subject is None:
+            return f"the nodes keep sending {listed(outputs)}" if outputs else "nothing is sent"
+        receives = f"keeps receiving {listed(inputs)}" if inputs else "receives nothing"
+        sends = f"keeps sending {listed(outputs)}" if outputs else "sends nothing"
+        return f"{subject} {receives}, and {sends}"
+
+    def _step_line(self, step: RecordedStep) -> _Line:
+        text = describe_input(step.event, MESSAGE_MAX, exact=True)
+        if step.input is not None:
+            joint = ", which" if step.event.kind == "fire" else ". It"
+            text += f"{joint} {join_with_and(list(self._effects(step)))}"
+        return _Line(step.event.seq, step.node, step.number or None, f"{text}.")
+
+    def _effects(self, step: RecordedStep) -> Iterator[str]:
+        """Describe what a step does. Of another node's messages, only the stuck node's matter."""
+        stuck = self._stall.stuck
+        if step.event.kind == "restart":
+            lost = [name for name in lost_fields(step) if not is_framework_field(step.after, name)]
+            yield from [f"has forgotten {', '.join(lost[:4])}"] if lost else []
+        elif step.node == stuck or stuck is None:
+            yield from brief_changes(step)[:2]
+        receivers: dict[str, list[NodeId]] = defaultdict(list)
+        is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
+        for data in step.sends:
+            if not is_about_stuck or data["dst"] == stuck:
+                receivers[type(data["msg"]).__name__].append(data["dst"])
+        for kind, names in receivers.items():
+            yield f"sends {kind} to {join_with_and(list(dict.fromkeys(names)))}"
+        if step.crashes:
+            yield "crashes"
+        elif not receivers:
+            yield f"sends nothing to {stuck}" if step.sends else "sends nothing"
+
+
+def _short(message: object) -> str:
+    return abbreviate(message, exact=True, most=MESSAGE_MAX)
+
+
+def _numbered(lines: Sequence[_Line]) -> Iterator[str]:
+    for line in lines:
+        label = "     -" if line.number is None else f"{line.number:>5}."
+        yield from wrap(f"{label} {line.text}", WIDTH, subsequent_indent=" " * 7)

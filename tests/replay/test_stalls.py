@@ -1,0 +1,101 @@
+"""The story of a run that never finishes."""
+
+from dataclasses import replace
+
+import pytest
+
+from clusterlab import Node, Trace, eventually, volatile
+from clusterlab.check.stuck_nodes import stuck_nodes
+from clusterlab.exercises import FuzzCheck
+from clusterlab.fuzz.diagnosis import diagnose_shrunk
+from clusterlab.fuzz.futures import cause_of_stall
+from clusterlab.fuzz.fuzzer import fuzz_model
+from clusterlab.fuzz.shrinker.pipeline import shrink_run
+from clusterlab.views.diagnosis_page import save_diagnosis
+from clusterlab.views.finding import ViolationDisplay
+from tests.replay import stalling
+from tests.replay.stalling import AsksOnce, Member, NeverAnnounces, SkipsTheLast, model_for
+
+
+def failing_run(model):
+    return fuzz_model(model, range(30), until_violation=True, check_determinism=False).run
+
+
+def explained(model):
+    run = failing_run(model)
+    shrunk = shrink_run(model, run)
+    return shrunk, diagnose_shrunk(model, run, shrunk)
+
+
+def test_a_report_names_the_loss_and_shows_only_steps_that_concern_the_stuck_node(tmp_path):
+    shrunk, found = explained(model_for(SkipsTheLast))
+    stuck = found.stall.stuck
+    (healthy,) = {"m1", "m2"} - {stuck}
+    assert f"{stuck}.posts = {{1, 2, 3, 4, 5}}" in found.summary
+    for text in (found.body, shrunk.story()):
+        assert f"Post(number=6) from seq to {stuck} is lost, and seq never sends it again" in text
+        assert "none of 6 futures" in text
+        assert "these 2 steps keep repeating" in text
+    assert healthy not in found.body.partition("gets stuck")[2].partition("\n\n")[0]
+    assert found.step().node == stuck
+    assert "super().gaps(latest - 1)" in found.body
+    assert "loop_from" in save_diagnosis(found, "Stall", tmp_path / "stall.html").read_text("utf-8")
+
+
+def test_views_of_a_stall_mark_the_last_repetition_of_its_loop(tmp_path):
+    shrunk, found = explained(model_for(SkipsTheLast))
+    saved = Trace.load(shrunk.save(tmp_path, "stall")[1])
+    first = saved[saved.meta["loop_from"]]
+    assert first == saved.of("fire")[-1] or first == saved.of("fire")[-2]
+    for result in (shrunk, found, saved):
+        assert ViolationDisplay.of(result).data()["loop_from"] == first.seq
+
+
+def test_a_stall_in_which_nothing_happens_is_a_deadlock():
+    _, found = explained(model_for(Member, NeverAnnounces))
+    assert "This is a deadlock" in found.body
+    assert "in announce:" in found.body
+    assert "loop_from" not in found.stall.trace.meta
+
+
+def test_feedback_tells_two_mistakes_apart_and_shows_no_code():
+    check = FuzzCheck("runs", model_for, range(30))
+    skips, asks_once = (check(answer, lambda _: None) for answer in (SkipsTheLast, AsksOnce))
+    assert skips.stall.pattern != asks_once.stall.pattern
+    assert "Post(number=6) from seq to m" in skips.stall.gist
+    for result in (skips, asks_once):
+        (loss,) = (one for one in result.story.sentences if "futures" in one.text)
+        assert result.trace[loss.seq].kind == "drop"
+        assert "self." not in str(result.story)
+
+
+def test_no_moment_is_claimed_beyond_the_limit_on_steps():
+    model = model_for(SkipsTheLast)
+    cause = cause_of_stall(model, failing_run(model), "AllDelivered", steps_max=1)
+    assert (cause.turn_ms, cause.futures) == (None, 0)
+    assert cause.stuck
+
+
+def test_a_loss_in_a_network_that_is_always_lossy_is_found():
+    model = replace(model_for(SkipsTheLast), network=stalling.LOSSY)
+    run = failing_run(model)
+    turn_ms = cause_of_stall(model, run, "AllDelivered", steps_max=10_000).turn_ms
+    assert stalling.Post(6) in [e.data["msg"] for e in run.trace.of("drop") if e.at_ms == turn_ms]
+
+
+class Worker(Node):
+    is_done: bool = volatile(False)
+
+
+@pytest.mark.parametrize(
+    ("predicate", "stuck"),
+    [
+        (lambda state: all(node.is_done for node in state.nodes), ("b", "c")),
+        (lambda state: state["a"].is_done and state["c"].is_done, ("c",)),
+        (lambda state: state["b"].is_done or state["c"].is_done, ()),
+    ],
+)
+def test_the_stuck_nodes_follow_from_what_the_property_reads(predicate, stuck):
+    nodes = {name: Worker(name) for name in "abc"}
+    vars(nodes["a"])["is_done"] = True
+    assert stuck_nodes(eventually("Done", predicate), nodes, "abc") == stuck
