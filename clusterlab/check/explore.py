@@ -32,8 +32,9 @@ What the model includes
 - Startup: all nodes start before the first move. On reliable or FIFO links, a node can crash
   partway through `on_start`, and a path then begins with that start. On fair-loss links, message
   loss stands in for such a crash.
-- Liveness: an `eventually` property must hold in every state in which nothing more can happen (see
-  `search/dead_ends.py`). Runs that go on forever are left to the fuzzer.
+- Liveness: a liveness property must hold in every state in which nothing more can happen (see
+  `search/dead_ends.py`). If the search finishes, a second one looks for fair loops in which such a
+  property is never met (see `loops/search.py`).
 
 >>> from clusterlab.check.properties import always
 >>> from clusterlab.core.node import Message, volatile
@@ -70,6 +71,8 @@ from clusterlab.check.global_state import Envelope, GlobalState, NodeView, node_
 from clusterlab.check.invariants.clients import LINEARIZABLE, linearizable
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.iteration_order import check_iteration_order
+from clusterlab.check.loops.graph import Fences, GoalGraph
+from clusterlab.check.loops.search import LoopSearch, loop_goals
 from clusterlab.check.model.bounds import (
     Bounds,
     NetworkName,
@@ -104,7 +107,7 @@ from clusterlab.check.search.reductions import build_reductions, build_step_tabl
 from clusterlab.check.search.report import ProgressHook, ProgressReporter, Report
 from clusterlab.check.search.symmetry import SymmetryGroups
 from clusterlab.check.search.synchronous import SynchronousSearch, SynchronousTables
-from clusterlab.check.search.tables import ModelRules, Restarts, TransitionTables
+from clusterlab.check.search.tables import CachedTables, ModelRules, Restarts, TransitionTables
 from clusterlab.check.vacuity import (
     describe_vacuous,
     preconditions_of,
@@ -112,7 +115,7 @@ from clusterlab.check.vacuity import (
     require_any_applicable,
 )
 from clusterlab.check.verdict import Evidence
-from clusterlab.core.errors import ScenarioError
+from clusterlab.core.errors import LimitReached, ScenarioError
 from clusterlab.core.faults import CorruptDisk
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
@@ -121,6 +124,11 @@ from clusterlab.core.trace import Trace
 from clusterlab.replay.story import describe_input
 
 STATES_MAX = 5_000_000
+LOOP_STATES_MIN = 20_000
+"""By default, fair loops are sought in this many states, or in as many as safety was checked in."""
+HANDLER_CALLS_MIN = 5_000
+"""A limited search may make this many handler calls, or one per state. `choose` multiplies them."""
+_RUNS = ("", " in runs that go on or lose messages")
 PARTITIONED_NODES_MAX = 8
 """The largest cluster that can be explored with partitions. Eight nodes have 127 partitions."""
 
@@ -153,6 +161,7 @@ def explore(
     progress: ProgressHook = None,
     check_determinism: bool = True,
     allow_vacuous: bool = False,
+    find_loops: bool = True,
 ) -> Report:
     """Model-check a `Model`: visit every state within its bounds, and check the properties there.
 
@@ -191,6 +200,10 @@ def explore(
         check_determinism: Whether to also check that the handlers are deterministic (see
             `check_determinism`).
         allow_vacuous: Whether to accept properties that never apply to any node.
+        find_loops: Whether to go on to look for fair loops that violate a liveness property. That
+            search ignores `timers` unless it is 0, and uses no reductions. On a "set" network, it
+            tries one loss and one duplicate. Unless you set `states_max`, it stops after 20,000
+            states, or after as many as the first search had.
 
     Returns:
         A `Report`, whose `ok` says whether the check passed. Print it to see the verdict, the
@@ -239,6 +252,15 @@ def explore(
         check_determinism=check_determinism,
         allow_vacuous=allow_vacuous,
     )
+    report = _explore_in_fitting_network(model, search)
+    if find_loops and report.verdict == "holds" and loop_goals(model):
+        states_max = model.bounds.states_max or max(LOOP_STATES_MIN, report.states)
+        return _with_loops(report, model, states_max, progress)
+    return report
+
+
+def _explore_in_fitting_network(model: Model, search: Callable[..., Report]) -> Report:
+    """Search a "set" network, unless the user's properties turn out to count messages."""
     if model.bounds.network is not None or network_model(model.bounds, model.faults) != "set":
         return search(model)
     counted = replace(model, bounds=with_messages_counted(model.bounds))
@@ -339,6 +361,90 @@ def _explore(
     return report
 
 
+def _with_loops(report: Report, model: Model, states_max: int, progress: ProgressHook) -> Report:
+    """Add the search for fair loops to the report of a finished search."""
+    if (seconds_max := model.bounds.seconds_max) is not None:
+        left = replace(model.bounds, seconds_max=max(0.0, seconds_max - report.seconds))
+        model = replace(model, bounds=left)
+    try:
+        loops = explore_loops(model, states_max, progress)
+    except KeyboardInterrupt:
+        explanation = "the search for fair loops was interrupted"
+        return replace(report, verdict="not finished", explanation=explanation, interrupted=True)
+    loops.seconds += report.seconds
+    if loops.verdict == "violated":
+        return replace(loops, determinism_problems=report.determinism_problems)
+    covered = {_left_to_the_fuzzer(prop, runs) for prop in loop_goals(model) for runs in _RUNS}
+    if loops.evidence:
+        report.not_covered = tuple(gap for gap in report.not_covered if gap not in covered)
+    report.not_covered += loops.not_covered
+    report.evidence += loops.evidence
+    report.seconds = loops.seconds
+    return report
+
+
+def explore_loops(model: Model, states_max: int, progress: ProgressHook = False) -> Report:
+    """Look for a fair loop that violates one of the model's `loop_goals` (see `loops/search.py`).
+
+    The search makes at most `states_max` distinct steps of nodes, too.
+    """
+    goals, model = loop_goals(model), replace(model, bounds=_loop_bounds(model))
+    bounds = model.bounds
+    servers, nodes, invoke = _nodes_and_operations(model)
+
+    def start_graph(early_timers: bool) -> GoalGraph:
+        rules, budgets = _rules_and_budgets(model, servers, len(nodes))
+        steps = StepTable(
+            nodes,
+            clock=BoundedClock(0, bounds.tick_ms),
+            constraint=call_limit(max(HANDLER_CALLS_MIN, states_max)),
+            is_crash_stop=rules.restarts == "never",
+        )
+        steps.keeps_notes = True
+        if (delay_max_ms := model.faults.delay_max_ms) is None:
+            tables: TransitionTables = CachedTables(steps, rules, budgets, ())
+        else:
+            tables = SynchronousTables(steps, rules, budgets, (), delay_max_ms)
+        fences = Fences(bounds.constraint, _prune_with_down_max(model, servers))
+        has_clients = len(nodes) > len(servers)
+        graph = GoalGraph(tables, goals, fences, early_timers=early_timers, has_clients=has_clients)
+        graph.start(_client_requests(steps, invoke))
+        return graph
+
+    limits = SearchLimits(states_max, None, bounds.seconds_max)
+    report = LoopSearch(model, nodes, start_graph, limits, ProgressReporter(progress)).run()
+    report.assumptions = explored_assumptions(bounds, model.faults)
+    report.liveness = tuple(prop.name for prop in goals)
+    return report
+
+
+def _loop_bounds(model: Model) -> Bounds:
+    """Count the messages, stop the clock, and lift each limit on timers that isn't 0."""
+    bounds = model.bounds
+    if network_model(bounds, model.faults) == "set":
+        bounds = replace(bounds, network="multiset", losses=1, duplicates=1)
+    if model.invoke_again and model.invoke:  # after a fault, progress may need the second round
+        bounds = replace(bounds, crashes=0, losses=0, duplicates=0, partitions=0)
+    timers = bounds.timers
+    if isinstance(timers, Mapping):
+        return replace(bounds, ticks=None, timers={t: 0 for t in timers if timers[t] == 0})
+    return replace(bounds, ticks=None, timers=0 if timers == 0 else None)
+
+
+def call_limit(
+    calls: int, constraint: Callable[[NodeView], bool] | None = None
+) -> Callable[[NodeView], bool]:
+    """Extend a constraint, so that it ends the search after this many steps."""
+    left = iter(range(calls))
+
+    def count(node: NodeView) -> bool:
+        if next(left, None) is None:
+            raise LimitReached(f"It needs more than {calls:,} handler calls.")
+        return constraint is None or constraint(node)
+
+    return count
+
+
 def explore_one_order(model: Model) -> Report:
     """Look for a violation in one order of steps (see `search/one_order.py`)."""
     return _explore(
@@ -411,8 +517,11 @@ def _unchecked_liveness(model: Model, checked: Sequence[Property]) -> Iterator[s
     """Describe the part of each liveness property that is left to the fuzzer."""
     for prop in model.properties:
         if prop.kind == "eventually":
-            runs = " in runs that go on or lose messages" if prop in checked else ""
-            yield f"the liveness property {prop.name}{runs}, which only the fuzzer checks"
+            yield _left_to_the_fuzzer(prop, _RUNS[prop in checked])
+
+
+def _left_to_the_fuzzer(prop: Property, runs: str) -> str:
+    return f"the liveness property {prop.name}{runs}, which only the fuzzer checks"
 
 
 def _unmet_preconditions(properties: Iterable[Property], steps: StepTable) -> set[str]:

@@ -259,8 +259,9 @@ def eventually(
 ) -> Property:
     """Define a liveness property: a condition that must become true after the faults stop.
 
-    The fuzzer waits for the condition until a deadline. `explore` reports a state in which it is
-    false and nothing more can happen, unless the property has a `ghost`.
+    The fuzzer waits for the condition until a deadline. Unless the property has a `ghost`,
+    `explore` looks for a state in which it is false and nothing more can happen, and for a fair
+    loop in which it never becomes true.
 
     Args:
         name: The name that reports show.

@@ -88,7 +88,8 @@ class ModelCheck:
         return to_check_result(report, description, self.no_progress_hint)
 
     def _run_search(self, model: Model, progress: ProgressHook) -> Report:
-        return explore(model, progress=progress, check_determinism=False)
+        # A fuzz check judges progress, with the deadline that the exercise's author chose.
+        return explore(model, progress=progress, check_determinism=False, find_loops=False)
 
 
 def with_state_limit(check: ModelCheck, states_max: int) -> ModelCheck:

@@ -9,24 +9,34 @@ On reliable or FIFO links, further searches add one crash at a time, up to the n
 that may crash. They have states of their own. Those that try one order of the steps are cheap and
 come first. Those that try all orders come last, and only if the search with one crash finished.
 
+If the model has a liveness property, the searches for fair loops follow, with all clients and
+operations. They have states of their own too, and add the faults one kind at a time.
+
 Those searches start from the initial state. Others start from the rarest states of the fuzz runs.
 """
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
-from clusterlab.check.explore import explore, explore_one_order
-from clusterlab.check.global_state import NodeView
+from clusterlab.check.explore import (
+    HANDLER_CALLS_MIN,
+    call_limit,
+    explore,
+    explore_loops,
+    explore_one_order,
+)
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
+from clusterlab.check.loops.search import loop_goals
 from clusterlab.check.model.bounds import (
     COUNTED_DUPLICATES,
     Bounds,
     allows_duplicates,
     allows_losses,
+    network_model,
 )
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
@@ -34,7 +44,7 @@ from clusterlab.check.search.budgets import describe_budget
 from clusterlab.check.search.report import Report
 from clusterlab.check.verdict import Evidence
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.errors import LimitReached, NodeError, ScenarioError
+from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Link, Skew
 from clusterlab.core.node import Node
 from clusterlab.fuzz.guided.seeds import POSITIONS
@@ -46,8 +56,8 @@ from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import shrink_trace
 from clusterlab.sim.world import World
 
-HANDLER_CALL_LIMIT_MIN = 5_000
-"""A model may make this many handler calls, or one per state. A `choose` multiplies the calls."""
+LOOP_STATES_DIVISOR = 3
+"""The searches for fair loops get a third as many states, because each one costs more."""
 LEAD_POSITIONS = 2
 """A search starts this long before its rare state, while the cause is still in flight."""
 SHRINK_STEPS_MAX = 120_000
@@ -62,7 +72,6 @@ TIMERS_STEP, TIMERS_MAX = 3, 12
 """How the limit on timers rises. It has a maximum, since a periodic timer reaches any limit."""
 SYNCHRONOUS_BOUNDS = tuple(Bounds(clients=1, crashes=count) for count in (0, 1))
 """Timers that keep to their delays add few states, and an algorithm in rounds needs them all."""
-_Constraint: TypeAlias = Callable[[NodeView], bool]
 
 
 class ModelChecks(NamedTuple):
@@ -83,6 +92,22 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     if not isinstance(smallest, CustomRunModel):  # its runner may be what makes it progress
         liveness = [prop for prop in smallest.properties if prop.kind == "eventually"]
         model = replace(model, properties=(*model.properties, *liveness))
+    checks = _check_safety(smallest, model, states_max)
+    if checks.counterexample is not None:
+        return checks
+    model = replace(model, invoke_again=smallest.invoke_again, network=smallest.network)
+    loops = _check_loops(smallest, model, states_max // LOOP_STATES_DIVISOR)
+    return ModelChecks(
+        checks.lines + loops.lines,
+        loops.counterexample,
+        checks.not_covered + loops.not_covered,
+        checks.evidence + loops.evidence,
+    )
+
+
+def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks:
+    """Look for violations of safety, and for dead ends, in `model`, a form of `smallest`."""
+    servers, clients = model.cluster()
     has_own_bounds = smallest.bounds != Bounds()
     wanted = [smallest.bounds] if has_own_bounds else _automatic_bounds(model, len(clients))
     all_bounds = []
@@ -128,6 +153,64 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
         return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence)
     checks = _check_more_crashes(model, further, further_states, one_order=False)
     return checks._replace(lines=(*lines, *checks.lines), evidence=evidence + checks.evidence)
+
+
+def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
+    """Look for fair loops in `model`, a form of `smallest`, with more and more faults."""
+    if not loop_goals(model):
+        return ModelChecks()
+    all_bounds = _loop_bounds(smallest, model)
+    lines, evidence, gaps = [], list[Evidence](), dict[str, None]()
+    for number, bounds in enumerate(all_bounds):
+        share = max(1, states_max // (len(all_bounds) - number))
+        title = f"fair loops, {_title(len(model.servers()), bounds)}"
+        try:
+            report = explore_loops(replace(model, bounds=bounds), share)
+        except ScenarioError as error:
+            lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
+            break
+        if report.verdict == "violated":
+            return ModelChecks((*lines, f"{title}: {report.property} is violated"), report)
+        if not report.evidence:
+            lines.append(f"fair loops: skipped, because {report.explanation}")
+            break
+        lines.append(f"{title}: {_loop_outcome(report)}")
+        evidence += _as_one_model(report)
+        gaps |= dict.fromkeys(report.undecided)
+        states_max -= min(report.states, share)
+    return ModelChecks(tuple(lines), None, tuple(gaps), tuple(evidence))
+
+
+def _loop_bounds(smallest: Model, model: Model) -> list[Bounds]:
+    """Return bounds without faults, then with message faults, and then with crashes."""
+    faults = model.faults
+    if smallest.bounds != Bounds():
+        wanted = [replace(smallest.bounds, clients=None, operations=None, after=())]
+    elif model.invoke_again and model.invoke:
+        wanted = [Bounds()]
+    else:
+        wanted = [Bounds()]
+        if faults.loses_messages:
+            losses, duplicates = int(allows_losses(faults)), int(allows_duplicates(faults))
+            wanted.append(Bounds(losses=losses, duplicates=duplicates))
+        if faults.failures != "none":
+            wanted.append(Bounds(crashes=1))
+            wanted += _with_more_crashes(wanted, faults, model.servers())
+        wanted = [
+            replace(one, network="multiset") if network_model(one, faults) == "set" else one
+            for one in wanted
+        ]
+    fitted = [_within_assumptions(bounds, smallest.faults) for bounds in wanted]
+    return [bounds for number, bounds in enumerate(fitted) if bounds not in fitted[:number]]
+
+
+def _loop_outcome(report: Report) -> str:
+    found = "none confirmed" if report.undecided else "none"
+    if report.verdict != "holds":
+        return f"{found} up to depth {report.depth} ({report.states:,} states, not finished)"
+    is_complete = all(each.extent == "complete" for each in report.evidence)
+    remark = " (complete)" if is_complete else " (some runs left out)"
+    return f"{found} in {pluralize(report.states, 'state', commas=True)}{remark}"
 
 
 def _as_one_model(report: Report) -> tuple[Evidence, ...]:
@@ -366,12 +449,14 @@ def _search(model: Model, bounds: Bounds, states_max: int, *, one_order: bool = 
 
 
 def _explore(model: Model, bounds: Bounds, states_max: int, *, one_order: bool = False) -> Report:
-    limit = _call_limit(max(HANDLER_CALL_LIMIT_MIN, states_max), bounds.constraint)
+    limit = call_limit(max(HANDLER_CALLS_MIN, states_max), bounds.constraint)
     states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
     if one_order:
         return explore_one_order(model)
-    return explore(model, progress=False, check_determinism=False, allow_vacuous=True)
+    return explore(
+        model, progress=False, check_determinism=False, allow_vacuous=True, find_loops=False
+    )
 
 
 def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
@@ -389,18 +474,6 @@ def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
         depth=report.depth,
         seconds=report.seconds,
     )
-
-
-def _call_limit(calls: int, constraint: _Constraint | None) -> _Constraint:
-    """Extend a constraint, so that it ends the search after this many steps."""
-    left = iter(range(calls))
-
-    def count(node: NodeView) -> bool:
-        if next(left, None) is None:
-            raise LimitReached(f"It needs more than {calls:,} handler calls.")
-        return constraint is None or constraint(node)
-
-    return count
 
 
 def _outcome(report: Report) -> str:

@@ -269,7 +269,9 @@ def _check_model(test: ModelTest, system: System, states_max: int) -> SeedTestRe
         spec=system.spec,
         bounds=replace(test.bounds, ticks=0, states_max=states_max),
     )
-    report = explore(model, progress=False, check_determinism=False, allow_vacuous=True)
+    report = explore(
+        model, progress=False, check_determinism=False, allow_vacuous=True, find_loops=False
+    )
     if report.verdict == "violated":
         assert report.trace is not None
         failure = _first_sentence(report.property or "", report.explanation)

@@ -126,12 +126,6 @@ def test_progress_must_not_depend_on_a_further_operation():
 @pytest.mark.parametrize(
     "model",
     [
-        pytest.param(barrier(Barrier("gate"), Faults()), id="set network"),
-        pytest.param(barrier(Barrier("gate"), Faults(), losses=1), id="a loss"),
-        pytest.param(
-            barrier(Barrier("gate"), Faults(), losses=None, network="multiset"), id="any losses"
-        ),
-        pytest.param(barrier(Barrier("gate"), Faults(), partitions=1), id="a partition"),
         pytest.param(barrier(Impatient("gate"), crashes=1, timers=0), id="pending timer"),
         pytest.param(barrier(ClockWatching("gate"), crashes=1, ticks=0), id="frozen clock"),
         pytest.param(
@@ -153,7 +147,18 @@ def test_progress_must_not_depend_on_a_further_operation():
 def test_a_cluster_that_could_go_on_is_not_stuck(model):
     report = explore(model)
     assert report.ok
-    assert "Not covered: the liveness property AllIn" in str(report)
+    assert report.not_covered
+
+
+@pytest.mark.parametrize(
+    "bounds",
+    [{}, {"losses": 1}, {"losses": None, "network": "multiset"}, {"partitions": 1}],
+    ids=str,
+)
+def test_a_lost_message_that_nobody_sends_again_is_a_counterexample(bounds):
+    model = barrier(Barrier("gate"), Faults(), **bounds)
+    assert "drop" in [move.kind for move in explore(model).path]
+    assert "Not covered: the liveness property AllIn" in str(explore(model, find_loops=False))
 
 
 @pytest.mark.parametrize("links", ["reliable", "fifo"])

@@ -61,7 +61,8 @@ def test_a_property_sees_the_messages_that_wait_at_a_paused_node():
 
 def test_the_model_checker_submits_every_operation():
     """The snapshot is the third operation, so a search with two of them never takes one."""
-    first, *_, last = deep_search(chandy_lamport.MODEL, runs=6).models
+    lines = deep_search(chandy_lamport.MODEL, runs=6).models
+    first, *_, last = (line for line in lines if "safety" in line)
     assert "2 operations" in first
     assert "operations" not in last
     assert "no safety violation in all" in last

@@ -5,4 +5,6 @@
 | The states of a finite model, and the goals that each one misses | `graph` |
 | Finding the fair loops in that graph | `fairness` |
 | Deciding which loop is a violation, and reporting it | `search` |
+| Finding loops in simulations, where numbers may grow | `walks`, `watching` |
+| Confirming a loop with real times | `timed`, `constants` |
 """

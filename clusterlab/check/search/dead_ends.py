@@ -5,8 +5,9 @@ bounds, and asks of each node whether it is **at rest**: it has no timer, and no
 would change it or send anything new. All its operations have been submitted, and progress must not
 depend on further ones. A crashed node is at rest only if it can't restart.
 
-A run that has lost a message isn't judged, because a fair-loss link delivers a message that is sent
-often enough. Nor is any run once a node has read its clock, which the bounds keep from advancing.
+This test is part of every search, so it works in a set network, with reductions and in one order of
+steps, none of which `check/loops` can use. It leaves the runs that have lost a message to that
+search. No run is judged once a node has read its clock, which the bounds keep from advancing.
 """
 
 from functools import partial
@@ -18,15 +19,18 @@ from clusterlab.check.search.rows import Fields, LazyTable
 from clusterlab.check.search.tables import TransitionTables
 
 
+def searches_whole_runs(model: Model) -> bool:
+    """Whether the bounds keep every client and operation, on which progress may depend."""
+    bounds = model.bounds
+    is_partial = len(model.invoke[: bounds.operations]) < len(model.invoke) or (
+        bounds.clients is not None and bounds.clients < len(model.cluster()[1])
+    )
+    return not (is_partial or bounds.after) and bounds.goal is None
+
+
 def checkable_goals(model: Model) -> list[Property]:
     """Return the liveness properties that a dead end within the model's bounds would violate."""
-    bounds = model.bounds
-    is_partial = (
-        len(model.invoke[: bounds.operations]) < len(model.invoke)
-        or (bounds.clients is not None and bounds.clients < len(model.cluster()[1]))
-        or bounds.goal is not None
-    )
-    if is_partial or bounds.after or bounds.losses is None:  # such losses aren't counted
+    if not searches_whole_runs(model) or model.bounds.losses is None:  # such losses aren't counted
         return []
     return [
         prop

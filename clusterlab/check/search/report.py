@@ -137,6 +137,8 @@ class Report(Result):
     """Problems found by the determinism check, which may have made the search miss states."""
     reductions: tuple[str, ...] = ()
     """Descriptions of the state-space reductions that were applied."""
+    loop: tuple[Move, ...] = field(default=(), kw_only=True)
+    """The moves that can repeat forever after `path`, if that violates a liveness property."""
     nodes: tuple[Node, ...] = field(default=(), repr=False)
     """The nodes in their initial state."""
     vacuous_checks: tuple[str, ...] = ()
@@ -145,6 +147,11 @@ class Report(Result):
     """The links, failures and timing that the search assumed, within its bounds."""
     set_network_readers: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """The predicates that read `state.messages` in a network that keeps delivered messages.
+
+    :meta private:
+    """
+    undecided: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
+    """The entries of `not_covered` about fair loops that were found, but not confirmed.
 
     :meta private:
     """
@@ -242,6 +249,9 @@ class Report(Result):
             lines.append(f"Shortest {title} ({pluralize(len(self.path), 'move')}):")
             lines += [f"{number:>4}. {move}" for number, move in enumerate(self.path, 1)]
             lines += [self.remark] if self.remark else []
+        if self.loop:
+            lines.append(f"This loop then repeats forever ({pluralize(len(self.loop), 'move')}):")
+            lines += [f"{n:>4}. {move}" for n, move in enumerate(self.loop, len(self.path) + 1)]
         count = partial(pluralize, commas=True)
         lines.append(
             f"Explored {count(self.states, 'state')} and {count(self.transitions, 'transition')} "

@@ -466,3 +466,20 @@ class TransitionTables:
             return
         for outcome in self.step_table.steps(i, cell.local, None):
             yield from self._to_enabled_move(i, cell, cell, outcome, 0)
+
+
+class CachedTables(TransitionTables):
+    """Tables for a search that calls `successors` in every state, and so needs the moves cached."""
+
+    def __init__(
+        self, step_table: StepTable, rules: ModelRules, budgets: Budgets, ghosts: Sequence[Ghost]
+    ) -> None:
+        super().__init__(step_table, rules, budgets, ghosts)
+        self._moves: dict[tuple[int, int, int], tuple[EnabledMove, ...]] = {}
+
+    def enabled_moves(self, i: int, cell_id: int, budget: int) -> Iterator[EnabledMove]:
+        """Return the enabled moves for a cell of node `i` with the given budget."""
+        key = i, cell_id, budget
+        if (moves := self._moves.get(key)) is None:
+            moves = self._moves[key] = tuple(super().enabled_moves(*key))
+        return iter(moves)

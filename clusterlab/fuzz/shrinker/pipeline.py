@@ -540,7 +540,7 @@ def _search_for_shorter(
         bounds=bounds,
     )
     # The search is too shallow for most properties to apply.
-    report = explore(model, allow_vacuous=True)
+    report = explore(model, allow_vacuous=True, find_loops=False)
     subject = f"Model checking {len(nodes)} nodes with the same number of timers and crashes"
     if report.verdict == "violated":
         assert report.trace is not None
