@@ -311,6 +311,7 @@ RESULT_SUFFIXES = ("Result", "Report", "Verdict", "Outcome")
 NOT_RESULTS = {
     "design.scoring.own_rules.CheckedRule",  # one row of a scorecard
     # Intermediate values inside one checker
+    "check.loops.timed.EndlessRun",
     "check.search.node_steps.StepOutcome",
     "fuzz.shrinker.passes.ReplayResult",
     "histories.isolation.write_orders.WriteOrderResult",

@@ -102,7 +102,9 @@ def test_both_searches_check_the_history_against_the_spec():
 
 
 def test_the_model_checker_says_that_it_skips_a_liveness_property():
-    report = explore(Model(pair(), properties=(KEEPS_COUNT, ALL_SENT), bounds=Bounds(timers=1)))
+    model = Model(pair(), properties=(KEEPS_COUNT, ALL_SENT), bounds=Bounds(timers=1))
+    assert "AllSent" not in str(explore(model))
+    report = explore(model, find_loops=False)
     assert report.ok
     assert "Not covered: the liveness property AllSent" in str(report)
 
