@@ -1,8 +1,9 @@
 """Finds the steps of a counterexample in which a subclass departs from its built-in protocol."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from inspect import isabstract
 from itertools import islice
+from typing import Any
 
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import Node, Send, Step
@@ -74,3 +75,22 @@ def _difference(own: Step, built_in: Step) -> str:
     if missing:
         return f"send {abbreviate(missing[0], exact=True)}"
     return f"not send {abbreviate(extra[0], exact=True)}" if extra else ""
+
+
+def departure_in_call(node: Node, call: Callable[[Node], tuple[Step, Any]]) -> str | None:
+    """Say how the base class differs in a call, which returns its effects and its result.
+
+    Returns:
+        A sentence, "" if there is no difference, or None if no base class can make the call.
+    """
+    if (original := _as_base_class(node)) is None:
+        return None
+    own, result = call(node.copy())
+    try:
+        built_in, expected = call(original)
+    except AttributeError, TypeError, ClusterlabError:
+        return None
+    difference = _difference(own, built_in)
+    if not difference and not equal(result, expected):
+        difference = f"return {abbreviate(expected, exact=True)}"
+    return difference and f"In its place, {type(original).__name__} would {difference}."

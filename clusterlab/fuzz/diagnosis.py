@@ -27,6 +27,7 @@ from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import ProgressCallback
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX, Counterexample, ShrunkSchedule, shrink_run
 from clusterlab.fuzz.shrinker.step_replay import trace_of_steps
+from clusterlab.fuzz.tested_copies import find_copy_test, with_copy_test
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.histories.verdict import Verdict
 from clusterlab.replay.changes import abbreviate, fields_of
@@ -84,7 +85,9 @@ def diagnose(
     require_model(model)
     if run.violations and not run.events:  # a node failed to start, so there is nothing to shrink
         nodes, (name, explanation, _) = runner_for(model).nodes(run.seed), run.violations[0]
-        return diagnose_trace(trace_of_steps(nodes, []), nodes, summary_of(name, explanation))
+        trace = trace_of_steps(nodes, [])
+        found = diagnose_trace(trace, nodes, summary_of(name, explanation))
+        return with_copy_test(found, find_copy_test(model, name, trace, nodes))
     shrunk = shrink_run(model, run, on_progress, steps_max=steps_max, shrink_s=shrink_s, search_s=0)
     return diagnose_shrunk(model, run, shrunk, command)
 
@@ -134,10 +137,9 @@ def diagnose_shrunk(
             evidence=departures_in_stall,
         )
         return replace(diagnosis, command=command)
-    return replace(
-        diagnose_counterexample(shrunk, nodes, model.spec, run.seed, is_consensus=is_consensus),
-        command=command,
-    )
+    found = diagnose_counterexample(shrunk, nodes, model.spec, run.seed, is_consensus=is_consensus)
+    test = find_copy_test(model, shrunk.property, shrunk.trace, shrunk.nodes)
+    return replace(with_copy_test(found, test), command=command)
 
 
 def _diagnose_program(

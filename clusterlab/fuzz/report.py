@@ -37,6 +37,7 @@ from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
 from clusterlab.fuzz.own_lines import record_own_lines, untested_own_lines
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
+from clusterlab.fuzz.tested_copies import CopyTest, find_copy_test, with_copy_test
 from clusterlab.fuzz.totals import SeedTotals
 from clusterlab.replay.diagnosing.diagnosis import Diagnosis
 
@@ -265,7 +266,7 @@ class FuzzReport(Result):
             ScenarioError: If no property was violated.
         """
         if self.counterexample is not None:
-            return self.counterexample.diagnose()
+            return with_copy_test(self.counterexample.diagnose(), self._copy_test())
         if self.run is None or not self.fuzzed:
             raise ScenarioError(
                 "This report has no failing run to diagnose. Print the report to see its result."
@@ -274,6 +275,16 @@ class FuzzReport(Result):
         command = debug_command(self.fuzzed, seed, steps_max)
         model = self.fuzzed[seed % len(self.fuzzed)]
         return diagnose(model, self.run, steps_max=steps_max, command=command)
+
+    def _copy_test(self) -> CopyTest:
+        """Find the call on a copy of a node behind the model checker's counterexample, if any."""
+        found = self.counterexample
+        if found is None or found.trace is None:
+            return CopyTest()
+        models = (m for m in self.fuzzed if found.property in _property_names(m, "safety"))
+        if (model := next(models, None)) is None:
+            return CopyTest()
+        return find_copy_test(model, found.property or "", found.trace, found.nodes)
 
     def require(self, *, steps_max: float = STEPS_MAX) -> None:
         """Raise AssertionError with the whole report unless the check passed. Use this in tests.
@@ -358,6 +369,7 @@ class FuzzReport(Result):
             lines += ["Model checking:", *(f"  {model}" for model in self.models)]
         if self.counterexample is not None:
             lines += filter(None, [str(self.counterexample.story()), self.counterexample.remark])
+            lines += self._copy_test().lines
         return lines
 
     def _details(self) -> list[str]:
@@ -581,7 +593,8 @@ def _brief_violation(report: FuzzReport) -> str:
             )
         return f"{text}\n{' '.join(remarks)}" if remarks else text
     if report.counterexample is not None:
-        return "\n".join([verdict_of(report), *remarks, str(report.counterexample.story())])
+        story = str(report.counterexample.story())
+        return "\n".join([verdict_of(report), *remarks, story, *report._copy_test().lines])
     return "\n".join(report._findings())
 
 

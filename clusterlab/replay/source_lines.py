@@ -12,7 +12,7 @@ import inspect
 import linecache
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
@@ -132,6 +132,19 @@ def executed_lines(
     return list(tracer.statements.values())
 
 
+def lines_of_call(node: Node, call: Callable[[], object]) -> list[ExecutedLine]:
+    """Like `executed_lines`, for a function that calls one of this node's methods directly."""
+    tracer = _Tracer(_files_of(type(node)), None)
+    tracer.follow(node)
+    previous_tracer = sys.gettrace()
+    sys.settrace(tracer.on_call)
+    try:
+        call()
+    finally:
+        sys.settrace(previous_tracer)
+    return list(tracer.statements.values())
+
+
 # --- tracing ---
 
 
@@ -156,13 +169,15 @@ class _Tracer:
         self._effects_seen = 0
         self._executions = 0
 
+    def follow(self, node: Node) -> None:
+        """Start tracing, and attribute the changes of this node."""
+        self._node, self._known_fields = node, node.state()
+
     def on_call(self, frame: FrameType, _: str, __: Any) -> Any:
         """Decide whether to trace a function."""
         code = frame.f_code
         if self._node is None and code is handle_event.__code__:
-            node: Node = frame.f_locals["node"]
-            self._node = node
-            self._known_fields = node.state()
+            self.follow(frame.f_locals["node"])
         if self._node is None or not self._is_shown(code):
             return None
         self._record_effects()

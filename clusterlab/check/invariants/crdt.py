@@ -19,7 +19,9 @@ from typing import Any
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.preconditions import NodePrecondition
 from clusterlab.check.properties import PredicateResult, Property, always, always_step, eventually
+from clusterlab.core.display.words import join_with_and
 
+OPERANDS_CHARS_MAX = 80
 PAYLOAD_FIELDS = ("payload", "merge", "replicated_fields", "copy")
 
 HAS_MERGE = NodePrecondition(
@@ -92,15 +94,38 @@ def _losses(state: GlobalState, before: Any, after: Any) -> str:
     )
 
 
+def _operands(state: GlobalState, *payloads: Any) -> str:
+    """List some states if they are short, or else name the replicas that have them."""
+    if len(listed := join_with_and(payloads)) <= OPERANDS_CHARS_MAX:
+        return listed
+    replicas = _state_based_replicas(state)
+    names = (next(r.id for r in replicas if r.payload == each) for each in payloads)
+    return f"the states of {join_with_and(names)}"
+
+
+def _contrast(state: GlobalState, first: Any, second: Any) -> tuple[str, str]:
+    """Describe two results of merges briefly, by the first field in which they differ."""
+    names = getattr(_state_based_replicas(state)[0], "replicated_fields", None)
+    fields = zip(names, first, second, strict=True) if names else ()
+    name, left, right = next(((n, a, b) for n, a, b in fields if a != b), ("", first, second))
+    if name and isinstance(left, tuple):
+        for item in (item for item in (*left, *right) if (item in left) != (item in right)):
+            here, there = ("with", "without") if item in left else ("without", "with")
+            return f"`{name}` {here} {item!r}", f"`{name}` {there} it"
+    label = name and f"{name}="
+    return f"{label}{left}", f"{label}{right}"
+
+
 @always("MergeCommutative", reads=PAYLOAD_FIELDS, preconditions=(HAS_MERGE,))
 def MERGE_COMMUTATIVE(state: GlobalState) -> PredicateResult:
     """merge(s, t) = merge(t, s), so the direction of a merge doesn't matter."""
     merge, states = _merge_and_states(state)
     for s, t in combinations(states, 2):
         if merge(s, t) != merge(t, s):
+            first, second = _contrast(state, merge(s, t), merge(t, s))
             return (
-                f"merging {s} with {t} gives {merge(s, t)}, but merging them in the opposite "
-                f"order gives {merge(t, s)}"
+                f"merging {_operands(state, s, t)} gives {first}, but merging them in "
+                f"the opposite order gives {second}"
             )
     return True
 
@@ -112,9 +137,10 @@ def MERGE_ASSOCIATIVE(state: GlobalState) -> PredicateResult:
     for s, t, u in product(states, repeat=3):
         left, right = merge(merge(s, t), u), merge(s, merge(t, u))
         if left != right:
+            first, second = _contrast(state, left, right)
             return (
-                f"merging {s}, {t} and {u} gives {left} if the first two are merged first, but "
-                f"{right} if the last two are"
+                f"merging {_operands(state, s, t, u)} gives {first} if the first two "
+                f"are merged first, but {second} if the last two are"
             )
     return True
 

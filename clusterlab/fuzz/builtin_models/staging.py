@@ -150,6 +150,11 @@ def _result(case: _Case) -> PredicateResult:
     return True
 
 
+def forget_results() -> None:
+    """Have each script played again, so that a diagnosis can watch its calls."""
+    _result.cache_clear()
+
+
 def _check(role: type[Node], name: str, play: Any, before: NodeView, after: NodeView) -> Any:
     node = node_of(after)
     if not isinstance(node, role) or getattr(before, name) or not getattr(after, name):
