@@ -84,7 +84,7 @@ class Claim(NamedTuple):
         return cls(kind, assumptions, () if is_violated else own, has_property, is_violated)
 
     def findings(self) -> list[str]:
-        """Return a phrase for each kind of failure that was sought in vain."""
+        """Return a phrase for each kind of failure that was sought and not found."""
         return [
             f"no {sought} in {join_with_or(e for e in self.evidence if e.sought == sought)}"
             for sought in dict.fromkeys(each.sought for each in self.evidence)

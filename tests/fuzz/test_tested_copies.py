@@ -71,7 +71,7 @@ def test_a_users_own_invariant_shows_its_call_in_either_search():
     explored = replace(fuzzed, violations=[], run=None, counterexample=explore(OWN))
     for text in map(str, (fuzzed.diagnose(), explored, explored.diagnose())):
         assert "AddsUp tests a copy of a, so this call is not a step of the run:" in text
-        assert "add(amount=2)\n  It sets count to 3." in text
+        assert "add(amount=2)\n  It changes count from 0 to 3." in text
         assert "self.count += amount + 1" in text
 
 
