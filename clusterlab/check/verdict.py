@@ -122,7 +122,8 @@ def progress_line(progress: Claim, safety: Claim) -> str:
     if not progress.evidence:
         return "Progress wasn't checked, because this search never waited for it."
     text = f"Progress: {'; '.join(progress.findings())}."
-    if not any((e.sought, e.extent) == ("fair loop", "complete") for e in progress.evidence):
+    is_complete = all(each.extent == "complete" for each in progress.evidence)
+    if not (is_complete and any(each.sought == "fair loop" for each in progress.evidence)):
         text += " That is no proof."
     if progress.assumptions != _in_the_end(safety.assumptions):
         return with_assumptions(text, progress.assumptions)

@@ -65,3 +65,5 @@ def test_only_a_complete_search_for_loops_settles_progress(sought, extent, is_pr
     line = progress_line(*claims)
     assert ("That is no proof." not in line) == is_proof
     assert line.endswith("Assumptions: synchronous, and otherwise the same.")
+    mixed = Claim.of("progress", "", [*evidence, Evidence("stall", "sampled", 1, "run")])
+    assert "That is no proof." in progress_line(mixed, mixed)
