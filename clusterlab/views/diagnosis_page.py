@@ -57,10 +57,10 @@ def _chapters(diagnosis: Diagnosis) -> list[Chapter]:
             text += f" It {changes}."
         chapters.append(Chapter(step.event.seq, text))
     if diagnosis.stall:
-        told = (
-            Chapter(sentence.seq, sentence.text) for sentence in diagnosis.stall.story.sentences
-        )
-        by_seq = {chapter.seq: chapter for chapter in (*chapters, *told)}
+        numbers = {step.event.seq: f"Step {step.number}: " for step in steps}
+        by_seq = {chapter.seq: chapter for chapter in chapters}
+        for seq, _, text in diagnosis.stall.story.sentences:
+            by_seq[seq] = Chapter(seq, numbers.get(seq, "") + text)
         return [by_seq[seq] for seq in sorted(by_seq)]
     return chapters
 

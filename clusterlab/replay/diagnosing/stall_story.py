@@ -80,8 +80,8 @@ class StallStory:
     def _pattern(self) -> str:
         turn, ending = self._stall.turn, self._ending(self._stall.stuck and "the stuck node")
         if turn is not None and turn.kind == "drop":
-            again = " again" if self._was_lost_before(turn) else ""
-            return f"after {type(turn.data['msg']).__name__} is lost{again}, {ending}"
+            resent = "a resent " if self._was_lost_before(turn) else ""
+            return f"after {resent}{type(turn.data['msg']).__name__} is lost, {ending}"
         return f"after a crash, {ending}" if self._stall.turns_at_crash else ending
 
     # --- sentences ---
@@ -95,9 +95,9 @@ class StallStory:
             crashes = step is not None and step.crashes and step.input is not None
             return f"{text}, and crashes" if crashes else text
         src, message = event.data["src"], event.data["msg"]
-        again = " again" if self._was_lost_before(event) else ""
+        resent = "The resent " if self._was_lost_before(event) else ""
         why = f", because {event.node} is down" if event.data["why"] == "dead" else ""
-        text = f"{_short(message)} from {src} to {event.node} is lost{again}{why}"
+        text = f"{resent}{_short(message)} from {src} to {event.node} is lost{why}"
         is_resent = any(
             sent.node == src and sent.data["dst"] == event.node and equal(sent.data["msg"], message)
             for sent in stall.whole_trace.of("send")
@@ -130,7 +130,7 @@ class StallStory:
         if stall.is_deadlock:
             yield "This is a deadlock: no message is in flight, and no timer is set."
         elif stall.stuck and stall.is_left_alone:
-            yield f"Other nodes go on, but they send {stall.stuck} nothing, and it has no timer."
+            yield f"{stall.stuck} has no timer, and the other nodes send it nothing."
         if stall.cause.turn_ms == BEFORE_THE_RUN:
             futures = pluralize(stall.cause.futures, "run")
             yield f"No temporary fault is to blame: none of {futures} without them finishes either."
@@ -164,10 +164,8 @@ class StallStory:
     def _effects(self, step: RecordedStep) -> Iterator[str]:
         """Describe what a step does. Of another node's messages, only the stuck node's matter."""
         stuck = self._stall.stuck
-        if step.event.kind == "restart":
-            lost = [name for name in lost_fields(step) if not is_framework_field(step.after, name)]
-            yield from [f"has forgotten {', '.join(lost[:4])}"] if lost else []
-        elif step.node == stuck or stuck is None:
+        is_restart = step.event.kind == "restart"
+        if not is_restart and stuck in (None, step.node, step.src):
             yield from brief_changes(step)[:2]
         receivers: dict[str, list[NodeId]] = defaultdict(list)
         is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
@@ -176,8 +174,11 @@ class StallStory:
                 receivers[type(data["msg"]).__name__].append(data["dst"])
         for kind, names in receivers.items():
             yield f"sends {kind} to {join_with_and(list(dict.fromkeys(names)))}"
+        lost = lost_fields(step) if is_restart else []
         if step.crashes:
             yield "crashes"
+        elif lost := [name for name in lost if not is_framework_field(step.after, name)]:
+            yield f"has forgotten {join_with_and(lost if len(lost) < 5 else [*lost[:3], 'more'])}"
         elif not receivers:
             yield f"sends nothing to {stuck}" if step.sends else "sends nothing"
 

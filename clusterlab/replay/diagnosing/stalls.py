@@ -54,7 +54,7 @@ class Stall:
 
     Args:
         trace: The run. If a search has found a loop in it, `meta["loop_from"]` is the first event
-            of the loop's last repetition.
+            of the loop's last repetition. `meta["stuck"]` may name the stuck node.
         nodes: All servers and clients in their initial state.
         end_ms: The time at which the run ended.
         explanation: What is still missing at the end.
@@ -133,10 +133,15 @@ class Stall:
     @cached_property
     def stuck(self) -> NodeId | None:
         """The node that the story is about, or None if the whole cluster is stuck."""
+        if "stuck" in self.trace.meta:
+            return str(self.trace.meta["stuck"])
         running = [name for name, step in self.last.items() if not step.crashes]
         named = [name for name in nodes_named_in(self._explanation, self.trace) if name in running]
         if not self.cause.stuck:
-            return named[0] if named and len(named) < max(len(running), 2) else None
+            kind = type(self.last[named[0]].after) if named else None
+            peers = {name for name in running if type(self.last[name].after) is kind}
+            is_about_all = len(peers) > 1 and peers <= {*named} - self.clients
+            return named[0] if named and not is_about_all else None
         hit = {name for event in self._last_moment for name in _ends_of(event)}
         order = [*named, *self.cause.stuck]
         return min(self.cause.stuck, key=lambda name: (name not in hit, order.index(name)))
@@ -165,6 +170,11 @@ class Stall:
         """Whether the turn is a crash."""
         step, turn = self.turning_step, self.turn
         return step is not None and turn is not None and turn.kind != "drop" and step.crashes
+
+    @property
+    def _is_local(self) -> bool:
+        """Whether one node is stuck. A client may be waiting because all servers are."""
+        return self.stuck is not None and self.stuck not in self.clients
 
     def concerns(self, step: RecordedStep) -> bool:
         """Whether a step is the stuck node's, handles a message of that node, or sends it one."""
@@ -222,6 +232,8 @@ class Stall:
         own = [step for step in self.repeating if self.concerns(step)]
         if self.stuck in self.clients:  # the servers may be stuck on its behalf
             own += [step for step in self.repeating if not self._is_routine(step)]
+        elif not any(step.message is not None for step in own):
+            own += [step for step in self.repeating if step.node in self._partners]
         kinds = {self._kind(step): step for step in own}
         ranked = sorted(kinds.values(), key=lambda s: order.get(behavior(s), len(order)))
         ranked.sort(key=lambda step: self.stuck not in (step.node, step.src))
@@ -245,8 +257,10 @@ class Stall:
         return list(first.values())
 
     def marked_trace(self) -> Trace:
-        """Return the part of the run that the story covers, with the start of its loop."""
+        """Return the part of the run that the story covers, with the stuck node and the loop."""
         trace = self.trace.prefix(len(self.trace))
+        if self.stuck is not None:
+            trace.meta["stuck"] = self.stuck
         if self.loop:
             trace.meta.setdefault("loop_from", self.loop[0].event.seq)
         return trace
@@ -267,11 +281,13 @@ class Stall:
         restarts = [s for s in after if s.event.kind == "restart"]
         crashed = self.turn.node if self.turn is not None and self.turns_at_crash else None
         restarts = [step for step in restarts if step.node == crashed][:1]
-        others = [s for s in after if self.concerns(s)]
+        waited_for = self._partners if self.is_deadlock else ()
+        others = [s for s in after if self.concerns(s) or s.node in waited_for]
         others = [s for s in others if (s.node, behavior(s)[1:3]) not in looping]
         count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(turning) - len(restarts)
         others = [step for step in others if step.input is not None and step not in restarts]
-        others = self._first_of_kinds(reversed(others))[:count]
+        others = self._first_of_kinds(reversed(others))
+        others = sorted(others, key=lambda step: not self.concerns(step))[:count]
         return sorted([*turning, *restarts, *others], key=lambda step: step.number)
 
     def samples(self) -> list[RecordedStep]:
@@ -305,7 +321,8 @@ class Stall:
         """Describe the timers that fired and weren't set again."""
         places = defaultdict(list)
         for kind, step in self._expired():
-            places[kind.__name__].append(f"{step.node} in step {step.number}")
+            if not self._is_local or step.node in (self.stuck, *self._partners):
+                places[kind.__name__].append(f"{step.node} in step {step.number}")
         text = "; ".join(f"{name} at {', '.join(where)}" for name, where in places.items())
         return _wrap(f"Timers that fired and haven't been set since: {text}") if text else []
 
@@ -330,8 +347,12 @@ class Stall:
 
     def brief_states(self) -> Iterator[list[str]]:
         """Describe the main fields of the nodes that may be stuck, in up to two lines each."""
-        involved = {self.stuck, *(step.node for step in (*self.way_in, *self.loop))}
-        is_local = self.stuck is not None and self.stuck not in self.clients
+        involved = {
+            self.stuck,
+            *self._partners,
+            *(step.node for step in (*self.way_in, *self.loop)),
+        }
+        is_local = self._is_local
         for name, step in sorted(self.last.items(), key=lambda pair: pair[0] != self.stuck):
             if is_local and name not in involved:
                 continue
@@ -342,7 +363,7 @@ class Stall:
                 own.sort(key=lambda f: len(_short_value(state[f])) > 20)
             if is_local:
                 own.sort(key=lambda f: not _has_entry(state[f], self.stuck))
-            if step.number and name not in self.idle:
+            if (step.number or name == self.stuck) and name not in self.idle:
                 yield _wrap(self._state(name, own, is_brief=is_local))
 
     def _state(self, name: NodeId, fields: list[str], *, is_brief: bool = False) -> str:
@@ -394,26 +415,38 @@ class Stall:
     def clues(self) -> Iterator[Clue]:
         """Yield the steps whose code is worth reading, the most promising first."""
         yield from self._overrides()
-        general = list(self._general_clues())
-        if self.stuck is None or self.stuck in self.clients:
+        if not self._is_local:
+            general = list(self._general_clues())
             turning = [Clue(step) for step in self.way_in[:2] if self.turn is not None]
             yield from [*general[:2], *turning, *general[2:]]
             return
         told = [*self.loop, *reversed(self.way_in)]
-        near = {self.stuck, *(step.node for step in told), *self._partners()}
-        for clue in general:
-            is_local = clue.step.node in near and clue.step.message is None
-            if clue.reason and (is_local or self.concerns(clue.step)):
-                yield clue
-        yield from map(Clue, sorted(told, key=lambda step: self.stuck not in (step.node, step.src)))
-        yield from (Clue(step) for step in self.samples() if self.concerns(step))
-        yield from (Clue(step) for step in self.samples() if step.node in near and not step.src)
+        near = {self.stuck, *self._partners}
+        yield from (clue for clue in self._losses() if clue.step.node in near)
+        # A step that sends nothing may be the one that should have.
+        told.sort(key=lambda step: (bool(step.sends), self.stuck not in (step.node, step.src)))
+        yield from map(Clue, told)
+        samples = self.samples()
+        own = [step for step in samples if self.concerns(step)]
+        inputs = {(step.node, behavior(step)[1:3]) for step in own}
+        others = [s for s in samples if s.node in near and (s.node, behavior(s)[1:3]) not in inputs]
+        yield from map(Clue, sorted([*own, *others], key=lambda step: not step.number))
 
+    @cached_property
     def _partners(self) -> set[NodeId]:
-        """Return the nodes that the stuck node has exchanged its last messages with."""
+        """The nodes that the stuck node has exchanged its last messages with, and may wait for."""
         sent = [step.node for step in self.steps if step.src == self.stuck]
         received = [step.src for step in self.steps if step.node == self.stuck and step.src]
-        return {*sent[-1:], *received[-1:]}
+        turn = [step.node for step in [self.turning_step] if step is not None]
+        return {*sent[-1:], *received[-1:], *turn} - {WORLD}
+
+    def _losses(self) -> Iterator[Clue]:
+        """Yield the steps in which a node loses a timer or a field that it seems to need."""
+        yield from self._missing_timers()
+        for kind, step in self._expired()[:1]:
+            if not self._may_be_done(kind, step):
+                yield Clue(step, f"{step.node} hasn't set {kind.__name__} since")
+        yield from list(forgotten_fields(self.steps))[-2:]
 
     def _overrides(self) -> Iterator[Clue]:
         """Yield a step for each method that the user's subclass overrides."""
@@ -425,13 +458,7 @@ class Stall:
 
     def _general_clues(self) -> Iterator[Clue]:
         """Yield the steps that restart a node, keep repeating, or make the last changes."""
-        yield from self._missing_timers()
-        expired = [
-            (self._may_be_done(kind, s), Clue(s, f"{s.node} hasn't set {kind.__name__} since"))
-            for kind, s in self._expired()[:1]
-        ]
-        yield from (clue for can_wait, clue in expired if not can_wait)
-        yield from list(forgotten_fields(self.steps))[-2:]
+        yield from self._losses()
         restarts = sorted(self.restarts.values(), key=lambda step: -step.number)
         yield from (Clue(step) for step in restarts[:1] if not step.replicas[1])
         repeating = [step for step, _ in self.exchanges()]
@@ -452,7 +479,8 @@ class Stall:
         for step in unusual[:1]:
             if (change := last.get(step.node)) is not None and change not in self.recent:
                 yield Clue(change, f"This is the last step that changes {step.node}")
-        yield from (clue for can_wait, clue in expired if can_wait)
+        for kind, step in self._expired()[:1]:
+            yield Clue(step, f"{step.node} hasn't set {kind.__name__} since")
         yield from map(Clue, [*unusual[2:], *changes[-1:], *repeating, *last.values(), *restarts])
         yield from map(Clue, reversed({behavior(s): s for s in self.steps if s.input}.values()))
 
