@@ -9,7 +9,9 @@ from clusterlab.check.properties import Property, call_user_code
 from clusterlab.check.serving import Served
 from clusterlab.core.errors import ClusterlabError
 from clusterlab.core.node import Node, NodeId
+from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
+from clusterlab.sim.world import World
 
 SUBSETS_MAX = 200
 
@@ -30,6 +32,13 @@ def stuck_nodes(
         if found := [subset for subset in subsets if _holds_without(subset, prop, nodes, up)]:
             return tuple(dict.fromkeys(name for subset in found for name in subset))
     return _last_read(prop, nodes, up)
+
+
+def record_stuck_node(trace: Trace, prop: Property, world: World) -> None:
+    """Store in a trace which node is stuck in the world at its end, for the story of its loop."""
+    nodes = {name: world.node(name) for name in world.hosts}
+    for name in stuck_nodes(prop, nodes, [name for name in nodes if not world.is_down(name)])[:1]:
+        trace.meta["stuck"] = name
 
 
 def _holds_without(

@@ -1,4 +1,4 @@
-"""Total-order broadcast that repairs gaps on request, and variants that get stuck."""
+"""Broadcast that repairs gaps on request, variants of it that get stuck, and an unfair lock."""
 
 from clusterlab import Faults, Message, Model, Network, Node, Timer, eventually, volatile
 
@@ -88,3 +88,42 @@ def model_for(member, sequencer=Sequencer):
     nodes = [sequencer("seq"), member("m1"), member("m2")]
     faults = Faults(failures="none", fault_phase_ms=1000)
     return Model(nodes, properties=(ALL_DELIVERED,), faults=faults)
+
+
+class Acquire(Message):
+    pass
+
+
+class Grant(Message):
+    pass
+
+
+class Release(Message):
+    pass
+
+
+class Lock(Node):
+    holder: str = volatile("")
+    queue: list = volatile([])
+
+    def on_acquire(self, src, m):
+        self.queue.append(src)
+        if not self.holder:
+            self.on_release(src, m)
+
+    def on_release(self, src, m):
+        self.holder = self.queue.pop() if self.queue else ""  # the mistake
+        if self.holder:
+            self.send(self.holder, Grant())
+
+
+class User(Node):
+    has_used: bool = volatile(False)
+
+    def on_start(self):
+        self.send("lock", Acquire())
+
+    def on_grant(self, src, m):
+        self.has_used = True
+        self.send("lock", Release())
+        self.send("lock", Acquire())

@@ -4,9 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from clusterlab import Node, Trace, eventually, volatile
+from clusterlab import Faults, Model, Node, Trace, eventually, explore, volatile
 from clusterlab.check.stuck_nodes import stuck_nodes
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.exercises import FuzzCheck
+from clusterlab.exercises.feedback import Feedback, Grading, failed
 from clusterlab.fuzz.diagnosis import diagnose_shrunk
 from clusterlab.fuzz.futures import cause_of_stall
 from clusterlab.fuzz.fuzzer import fuzz_model
@@ -69,6 +71,14 @@ def test_feedback_tells_two_mistakes_apart_and_shows_no_code():
         assert "self." not in str(result.story)
 
 
+def test_a_class_groups_stalls_by_their_pattern():
+    def heading(pattern):
+        verdict = failed("Stuck", property="AllDelivered", grading=Grading(stall=pattern))
+        return ExerciseTask("15/request-vote", 1).describe(Feedback.from_json(verdict.to_json()))
+
+    assert heading("nothing is sent") == "Violates the property AllDelivered: nothing is sent"
+
+
 def test_no_moment_is_claimed_beyond_the_limit_on_steps():
     model = model_for(SkipsTheLast)
     cause = cause_of_stall(model, failing_run(model), "AllDelivered", steps_max=1)
@@ -81,6 +91,18 @@ def test_a_loss_in_a_network_that_is_always_lossy_is_found():
     run = failing_run(model)
     turn_ms = cause_of_stall(model, run, "AllDelivered", steps_max=10_000).turn_ms
     assert stalling.Post(6) in [e.data["msg"] for e in run.trace.of("drop") if e.at_ms == turn_ms]
+
+
+def test_a_loop_from_the_model_checker_gets_the_same_story():
+    nodes = [stalling.Lock("lock"), *map(stalling.User, "abc")]
+    used = eventually("Used", lambda state: all(n.has_used for n in state.having("has_used")))
+    model = Model(nodes, properties=(used,), faults=Faults(links="fifo", failures="none"))
+    report = explore(model, progress=False)
+    found = report.diagnose()
+    assert f"{found.stall.stuck}.has_used = False" in report.explanation
+    assert "keep repeating" in str(report.story())
+    assert "self.queue.pop()" in found.body
+    assert ViolationDisplay.of(report).data()["loop_from"] == report.trace.meta["loop_from"]
 
 
 class Worker(Node):

@@ -25,6 +25,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import apply_move
 from clusterlab.check.search.moves import Move
+from clusterlab.check.stuck_nodes import record_stuck_node
 from clusterlab.core.delays import Distribution
 from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Link, Pause, Range
@@ -166,7 +167,7 @@ def keeps_looping(
     return None
 
 
-def trace_of(world: World, loop_from: int) -> Trace:
+def trace_of(world: World, loop_from: int, prop: Property) -> Trace:
     """Return the run so far, with the delay after which each message really arrived."""
     trace = world.trace.prefix(len(world.trace))
     arrivals_ms = {event.cause: event.at_ms for event in trace.of("deliver", "drop")}
@@ -175,6 +176,7 @@ def trace_of(world: World, loop_from: int) -> Trace:
             data = {**event.data, "delay_ms": arrivals_ms[event.seq] - event.at_ms}
             trace.events[event.seq] = event._replace(data=data)
     trace.meta["loop_from"] = loop_from
+    record_stuck_node(trace, prop, world)
     return trace
 
 
@@ -343,5 +345,5 @@ def _confirm(
     if repetitions is None:
         return None
     goal = watch.unmet[0]
-    trace = trace_of(shown, loop_from)
+    trace = trace_of(shown, loop_from, goal.prop)
     return EndlessRun(goal, missing[goal.node], repetitions, world.now_ms, trace)

@@ -204,7 +204,7 @@ def confirm_steady(model: Model, start: SteadyStart, steps_max: int) -> EndlessR
     goal, (shown, shown_watch) = watch.unmet[0], start(True)
     for early in candidates(shown, shown_watch, steps_max + 2 * WINDOW_STEPS):
         if Counter(early.steps) == Counter(loop.steps):
-            trace = trace_of(shown, early.first_event)
+            trace = trace_of(shown, early.first_event, goal.prop)
             return EndlessRun(goal, shown_watch.explain(goal), repetitions, world.now_ms, trace)
     return None
 

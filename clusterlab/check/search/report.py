@@ -16,7 +16,14 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
-from clusterlab.replay.diagnosing.diagnosis import Diagnosis, diagnose_trace, summary_of
+from clusterlab.replay.diagnosing.diagnosis import (
+    Diagnosis,
+    diagnose_stall,
+    diagnose_trace,
+    summary_of,
+)
+from clusterlab.replay.diagnosing.stall_story import StallStory
+from clusterlab.replay.diagnosing.stalls import Stall
 from clusterlab.replay.story import Story, explain_run
 
 PROGRESS_INTERVAL_S = 1.0
@@ -173,6 +180,9 @@ class Report(Result):
     def story(self) -> Story:
         """Return a step-by-step explanation of the path."""
         name = self.property if self.verdict == "violated" else None
+        if name and self.loop and self.trace is not None:
+            stall = Stall(self.trace, self.nodes, self.trace[-1].at_ms, self.explanation)
+            return StallStory(stall).story(summary_of(name, self.explanation))
         return explain_run(
             self.trace or Trace(), self.nodes, property=name, explanation=self.explanation
         )
@@ -188,6 +198,8 @@ class Report(Result):
                 "This report has no counterexample to diagnose. Print the report to see its result."
             )
         summary = summary_of(self.property or "", self.explanation)
+        if self.loop:
+            return diagnose_stall(self.trace, self.nodes, summary, self.trace[-1].at_ms, [])
         return diagnose_trace(
             self.trace,
             self.nodes,

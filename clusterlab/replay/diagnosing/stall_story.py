@@ -41,12 +41,12 @@ class StallStory:
 
     def __init__(self, stall: Stall) -> None:
         self._stall = stall
-        self._way_in = [self._step_line(step) for step in stall.way_in]
-        if (turn := stall.turn) is not None:
-            lines = {line.seq: line for line in self._way_in}
-            line = lines.get(turn.seq) or _Line(turn.seq, turn.node or "", None, self._turn() + ".")
-            lines[turn.seq] = line._replace(text=f"{line.text} {self._futures()}")
-            self._way_in = sorted(lines.values())
+        lines = {step.event.seq: self._step_line(step) for step in stall.way_in}
+        lines |= {event.seq: self._event_line(event) for event in stall.few_faults}
+        if stall.turn is not None:
+            line = self._event_line(stall.turn)
+            lines[line.seq] = line._replace(text=f"{line.text} {self._futures()}")
+        self._way_in = sorted(lines.values())
         self._loop = [self._step_line(step) for step in stall.loop]
 
     def story(self, end: str) -> Story:
@@ -89,18 +89,21 @@ class StallStory:
     def _turn(self) -> str:
         stall, event = self._stall, self._stall.turn
         assert event is not None
-        if event.kind != "drop":
-            text = describe_input(event, MESSAGE_MAX, exact=True)
-            step = stall.turning_step
-            crashes = step is not None and step.crashes and step.input is not None
-            return f"{text}, and crashes" if crashes else text
+        if event.kind == "drop":
+            return self._loss(event)
+        text, step = describe_input(event, MESSAGE_MAX, exact=True), stall.turning_step
+        crashes = step is not None and step.crashes and step.input is not None
+        return f"{text}, and {event.node} crashes" if crashes else text
+
+    def _loss(self, event: AnyEvent) -> str:
+        assert event.kind == "drop"
         src, message = event.data["src"], event.data["msg"]
         resent = "The resent " if self._was_lost_before(event) else ""
         why = f", because {event.node} is down" if event.data["why"] == "dead" else ""
         text = f"{resent}{_short(message)} from {src} to {event.node} is lost{why}"
         is_resent = any(
             sent.node == src and sent.data["dst"] == event.node and equal(sent.data["msg"], message)
-            for sent in stall.whole_trace.of("send")
+            for sent in self._stall.whole_trace.of("send")
             if sent.seq > (event.cause or event.seq)
         )
         return text if is_resent else f"{text}, and {src} never sends it again"
@@ -123,7 +126,8 @@ class StallStory:
     def _repeats(self) -> str:
         count = len(self._loop)
         steps = "this step keeps" if count == 1 else f"these {count} steps keep"
-        return f"In the end, {steps} repeating"
+        is_partial = "loop_from" in self._stall.trace.meta and count < len(self._stall.repeating)
+        return f"In the end, {steps} repeating{', among others' if is_partial else ''}"
 
     def _outcome(self) -> Iterator[str]:
         stall = self._stall
@@ -153,6 +157,11 @@ class StallStory:
         receives = f"keeps receiving {listed(inputs)}" if inputs else "receives nothing"
         sends = f"keeps sending {listed(outputs)}" if outputs else "sends nothing"
         return f"{subject} {receives}, and {sends}"
+
+    def _event_line(self, event: AnyEvent) -> _Line:
+        if event.kind == "drop":
+            return _Line(event.seq, event.node or "", None, f"{self._loss(event)}.")
+        return self._step_line(next(s for s in self._stall.steps if s.event.seq == event.seq))
 
     def _step_line(self, step: RecordedStep) -> _Line:
         text = describe_input(step.event, MESSAGE_MAX, exact=True)

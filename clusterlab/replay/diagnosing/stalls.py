@@ -35,6 +35,10 @@ REPEATS_MIN = 2
 VALUE_MAX = 50
 LOOP_STEPS_MAX, WAY_IN_STEPS_MAX = 5, 3
 """How many steps a story has from the loop, and from the time before it."""
+FOUND_LOOP_STEPS_MAX = 12
+"""How many steps a story has from a loop that a search has found."""
+FEW_FAULTS = 3
+"""If the turn is unknown, a story tells all losses and crashes, up to this many."""
 BEFORE_THE_RUN = -1.0
 
 
@@ -166,6 +170,14 @@ class Stall:
         return next((s for s in self.steps if any(e.seq == sent for e in s.outputs)), None)
 
     @property
+    def few_faults(self) -> list[AnyEvent]:
+        """The losses, crashes and restarts, if there are so few that a story can have them all."""
+        lost = [event for event in self.trace.of("drop") if event.data["why"] != "dead"]
+        steps = (s.event for s in self.steps if s.crashes or s.event.kind == "restart")
+        faults = [*lost, *steps]
+        return faults if self.cause.turn_ms is None and len(faults) <= FEW_FAULTS else []
+
+    @property
     def turns_at_crash(self) -> bool:
         """Whether the turn is a crash."""
         step, turn = self.turning_step, self.turn
@@ -227,23 +239,27 @@ class Stall:
 
     @cached_property
     def loop(self) -> list[RecordedStep]:
-        """One step of each main kind from the loop's last repetition, causes before effects."""
+        """The steps of the loop's last repetition that concern the stuck node.
+
+        Unless a search has found an exact loop, this is one step of each main kind.
+        """
         order = {behavior(step): place for place, (step, _) in enumerate(self.exchanges())}
         own = [step for step in self.repeating if self.concerns(step)]
         if self.stuck in self.clients:  # the servers may be stuck on its behalf
             own += [step for step in self.repeating if not self._is_routine(step)]
         elif not any(step.message is not None for step in own):
             own += [step for step in self.repeating if step.node in self._partners]
+        if "loop_from" in self.trace.meta:
+            return sorted({*own}, key=lambda step: step.number)[:FOUND_LOOP_STEPS_MAX]
         kinds = {self._kind(step): step for step in own}
         ranked = sorted(kinds.values(), key=lambda s: order.get(behavior(s), len(order)))
         ranked.sort(key=lambda step: self.stuck not in (step.node, step.src))
         if not (main := ranked[:LOOP_STEPS_MAX]):
             return []
         wanted, start = {*map(self._kind, main)}, min(main, key=lambda step: step.number)
-        first = self.trace.meta.get("loop_from", 0)
         unseen = wanted - {self._kind(start)}
         while start.message is not None and (origin := start.origin) is not None:
-            if self._kind(origin) not in unseen or origin.event.seq < first:
+            if self._kind(origin) not in unseen:
                 break
             start = origin
             unseen.discard(self._kind(start))
