@@ -58,6 +58,7 @@ What the model includes
 GreetedOnce 2
 """
 
+import gc
 import inspect
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -366,6 +367,8 @@ def _with_loops(report: Report, model: Model, states_max: int, progress: Progres
     if (seconds_max := model.bounds.seconds_max) is not None:
         left = replace(model.bounds, seconds_max=max(0.0, seconds_max - report.seconds))
         model = replace(model, bounds=left)
+    if report.states > LOOP_STATES_MIN:
+        gc.collect()  # frees the first search's tables, which refer to each other
     try:
         loops = explore_loops(model, states_max, progress)
     except KeyboardInterrupt:

@@ -163,7 +163,8 @@ def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
     lines, evidence, gaps = [], list[Evidence](), dict[str, None]()
     for number, bounds in enumerate(all_bounds):
         share = max(1, states_max // (len(all_bounds) - number))
-        title = f"fair loops, {_title(len(model.servers()), bounds)}"
+        shown = bounds if bounds.timers == 0 else replace(bounds, timers=None)
+        title = f"fair loops, {_title(len(model.servers()), shown)}"
         try:
             report = explore_loops(replace(model, bounds=bounds), share)
         except ScenarioError as error:

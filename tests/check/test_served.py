@@ -4,7 +4,8 @@ import pickle
 
 import pytest
 
-from clusterlab import Faults, Message, Model, Node, ScenarioError, served, volatile
+from clusterlab import WORLD, Faults, Message, Model, Node, ScenarioError, explore, served, volatile
+from clusterlab.core.history import Invoked, Returned
 from clusterlab.fuzz import fuzz_model
 
 
@@ -78,3 +79,24 @@ def test_a_check_in_which_nobody_waits_is_vacuous():
 
 def test_a_decorated_function_can_be_sent_to_a_worker():
     assert pickle.loads(pickle.dumps(NO_STARVATION)) is NO_STARVATION  # noqa: S301
+
+
+def test_the_model_checker_agrees_with_the_fuzzer():
+    assert explore(shop()).ok
+    assert explore(shop(snubs="b")).explanation.endswith("forever, and b is still waiting")
+
+
+def test_a_client_is_served_by_each_result_although_it_always_has_an_operation():
+    class Eager(Customer):
+        def on_start(self):
+            self.send(WORLD, Invoked(Ask()))
+            super().on_start()
+
+        def on_grant(self, src, m):
+            self.send(WORLD, Returned("ok"))
+            self.on_start()
+
+    answered = served("Answered", lambda node: node.is_waiting, within_ms=300)
+    model = Model([Desk("desk"), Eager("a")], properties=answered, faults=shop().faults)
+    assert explore(model).ok
+    assert fuzz(model).ok

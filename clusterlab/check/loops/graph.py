@@ -9,7 +9,7 @@ Only the states are stored. The edges are computed again whenever they are neede
 """
 
 from array import array
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, MutableSequence, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple, TypeAlias
@@ -98,7 +98,7 @@ class GoalGraph:
             for prop in properties
             for node in (range(tables.node_count) if isinstance(prop, Served) else [None])
         ]
-        self.missed: list[int] = []
+        self.missed: MutableSequence[int] = bytearray() if len(self.goals) <= 8 else []
         """For each expanded state, the goals that it misses, as bits."""
         self.is_steady = bytearray()
         """For each expanded state, whether a loop may pass through it."""

@@ -40,7 +40,9 @@ PropertyArguments: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
 def search(model_for: ModelFactory, prop: Property, server: type[Node]) -> Report:
     """Search for the shortest counterexample to a property, using this server class."""
     model = replace(model_for(server), properties=(prop,))
-    report = explore(model, check_determinism=False, progress=False, allow_vacuous=True)
+    report = explore(
+        model, check_determinism=False, progress=False, allow_vacuous=True, find_loops=False
+    )
     if report.interrupted:
         raise KeyboardInterrupt
     return report

@@ -278,3 +278,22 @@ def test_a_coin_whose_way_out_is_beyond_the_constraint_fakes_no_loop():
     report = explore(model(TossingTwice("a"), constraint=lambda node: not node.is_done))
     assert report.ok
     assert "fair loops in runs that go beyond `constraint`" in str(report)
+
+
+def test_a_loop_with_a_way_out_is_a_violation_only_if_real_timers_never_take_it():
+    class Postponing(Alarmed):
+        """Restarts its alarm of 100 ms at every pulse."""
+
+        pulse_ms: int
+
+        def on_start(self):
+            self.set_timer(Wakeup(), 100)
+            self.set_timer(Pulse(), self.pulse_ms)
+
+        def on_pulse(self, t):
+            self.on_start()
+
+    report = explore(model(Postponing("a", pulse_ms=90)))
+    assert [move.msg for move in report.loop] == [Pulse()]
+    assert [event.at_ms for event in report.trace.of("fire")][:2] == [90, 180]
+    assert explore(model(Postponing("a", pulse_ms=110))).ok
