@@ -8,6 +8,7 @@ from itertools import cycle
 from typing import Literal, NamedTuple, TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
+from clusterlab.check.loops.unlucky import reliance_of, with_bad_luck, with_early_timeouts
 from clusterlab.check.model.model import Model
 from clusterlab.check.model.weakening import Chain, Weakening, weakenings
 from clusterlab.check.search.report import ProgressReporter, Report
@@ -19,11 +20,17 @@ from clusterlab.core.trace import Trace
 from clusterlab.fuzz.combined_search import deep_search
 from clusterlab.fuzz.early_faults import run_with_early_faults
 from clusterlab.fuzz.effort import default_runs
+from clusterlab.fuzz.loop_search import may_loop
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import model_for_seed
 from clusterlab.fuzz.report import FuzzReport, Progress, verdict_of
 from clusterlab.fuzz.run import SeedRun
-from clusterlab.fuzz.shrinker.pipeline import Counterexample, ShrunkSchedule, shrink_run
+from clusterlab.fuzz.shrinker.pipeline import (
+    Counterexample,
+    ShrunkSchedule,
+    endless_schedule,
+    shrink_run,
+)
 from clusterlab.replay.replicas import table
 
 AnswerName: TypeAlias = Literal["needed", "not in this search", "can't tell", "no property"]
@@ -31,6 +38,7 @@ FailingRun: TypeAlias = Report | Counterexample | ShrunkSchedule
 
 HEADINGS = ("Assumption", "Without it", "Needed for safety?", "Needed for progress?")
 SHRINK_STEPS_MAX = 60_000
+LOOP_SEEDS_MIN = 60
 
 
 class Answer(NamedTuple):
@@ -175,6 +183,7 @@ def search_assumptions(
         try:
             if report.declared.ok:
                 report.rows.extend(searcher.rows(models))
+                report.rows.extend(searcher.rows_about_loops(report.declared))
             elif report.declared.violation is not None:
                 report.counterexample = searcher.shrink(report.declared)
         except KeyboardInterrupt:
@@ -226,6 +235,28 @@ class _Searcher:
                 yield row
                 if "needed" in (row.safety.verdict, row.progress.verdict):
                     break
+
+    def rows_about_loops(self, declared: FuzzReport) -> Iterator[Row]:
+        """Drop what only progress assumes: that timeouts get long enough, and that luck turns."""
+        # The search of the model as declared has already tried such timeouts and choices.
+        safety = self._answer(declared, "safety")
+        reliances = [(model, reliance_of(model)) for model in declared.fuzzed if may_loop(model)]
+        timed = [m for m, uses in reliances if uses.timeouts_ms and m.faults.delay_max_ms is None]
+        random = [model for model, uses in reliances if uses.has_randomness]
+        for assumption, instead, suitable, search in (
+            ("partial synchrony", "timeouts keep firing too early", timed, with_early_timeouts),
+            ("fair randomness", "random choices never change", random, with_bad_luck),
+        ):
+            if not suitable:
+                continue
+            self._stage = f"If {instead}"
+            self._show("looking for a loop")
+            count = max(LOOP_SEEDS_MIN, self._runs // len(suitable))
+            seeds = range(self._first_seed, self._first_seed + count)
+            progress = Answer("not in this search")
+            if run := next(filter(None, (search(model, seeds) for model in suitable)), None):
+                progress = _needed(endless_schedule(run.violation, run.trace))
+            yield Row(assumption, instead, safety, progress)
 
     def _row(self, steps: Sequence[Weakening]) -> Row:
         """Answer for both kinds of properties, with a single deep search if that finds nothing."""

@@ -6,6 +6,7 @@ from typing import TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model, as_model_tuple
+from clusterlab.check.verdict import Evidence
 from clusterlab.core.errors import ScenarioError
 from clusterlab.fuzz.fuzzer import run_seeds
 from clusterlab.fuzz.guided.search import (
@@ -19,6 +20,7 @@ from clusterlab.fuzz.guided.search import (
     restart_seeds,
     situation_seeds,
 )
+from clusterlab.fuzz.loop_search import may_loop, search_loops
 from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import TASKS_PER_WORKER
@@ -34,6 +36,8 @@ FUZZING_SHARE, SITUATIONS_SHARE = 0.6, 0.25
 """The shares of a time limit for guided runs and for runs with one precise fault."""
 BROADCASTS_SHARE, RESTARTS_SHARE, CRASHES_SHARE = 0.1, 0.1, 0.1
 """The shares for partial broadcasts, stale replies and crashes, taken from the guided runs."""
+LOOPS_SHARE = 0.05
+"""The share for the search for endless runs, which is taken from them too."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -71,6 +75,9 @@ def deep_search(
     crash. The last runs place **crashes in steps**, from `on_start` on and in the middle of
     broadcasts, and always check liveness. They test algorithms that finish before a fault at a
     random time would come.
+
+    At the very end, it looks for a **fair loop**: a run that repeats the same steps forever,
+    although every message arrives in time and all randomness is fair.
 
     Checking liveness doubles a run's cost, so most runs skip it if a client operation succeeds soon
     after the faults stop. The report says how many runs waited for it. Disk faults, if you allow
@@ -110,7 +117,8 @@ def deep_search(
     shares = _further_shares(given)
     situations_share, broadcasts_share, restarts_share, crashes_share = shares
     fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
-    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares))
+    loops_s = (seconds or 0.0) * LOOPS_SHARE if any(map(may_loop, given)) else 0.0
+    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares)) - loops_s
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
     total = runs and runs + sum(map(bool, shares)) * (runs // 2)
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
@@ -165,8 +173,28 @@ def deep_search(
         report.crash_runs = len(run_more(crash_seeds, crashes_share))
     if model_check and not checks_first and not is_over():
         unexplored = _check_models(report, given, rare)
+    if not is_over():
+        report = _with_loop_search(report, builder, runs, loops_s, first_seed)
     if report.violation is None:
         report.not_covered += unexplored
+    return report
+
+
+def _with_loop_search(
+    report: FuzzReport, builder: ReportBuilder, runs: int | None, seconds: float, first_seed: int
+) -> FuzzReport:
+    """Look for endless runs, and return the report with the outcome."""
+    try:
+        passed, endless = search_loops(report.fuzzed, runs, seconds, first_seed)
+    except KeyboardInterrupt:
+        report.interrupted = True
+        return report
+    if endless is None:
+        report.evidence += (Evidence("fair loop", "sampled", passed, "run"),)
+        return report
+    builder.add(endless)
+    report = builder.report(report.seconds, report.determinism_problems)
+    report.run = endless
     return report
 
 

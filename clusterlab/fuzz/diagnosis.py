@@ -22,6 +22,7 @@ from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS, Trace
 from clusterlab.core.values import canonical_key
 from clusterlab.fuzz.base_class import departures, departures_in_stall
+from clusterlab.fuzz.guided.seeds import is_loop_seed
 from clusterlab.fuzz.programs import describe_failure, runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import ProgressCallback
@@ -119,6 +120,8 @@ def diagnose_shrunk(
             *_fault_lines(schedule),
             f"{heals}, and {servers}.",
         ]
+        if is_loop_seed(run.seed):
+            faults = ["Nothing is lost, and the loop needs no slow message and no early timeout."]
         if runs_programs(model):
             return replace(_diagnose_program(model, run, shrunk, faults[:-1]), command=command)
         if any(prop.name == name and prop.kind != "eventually" for prop in model.properties):

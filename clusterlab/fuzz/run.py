@@ -11,6 +11,8 @@ from random import Random
 from typing import override
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.loops.timed import EndlessRun
+from clusterlab.check.loops.walks import find_endless_run
 from clusterlab.check.model.faults import check_crashable_count
 from clusterlab.check.model.model import Invocation, Model, check_cluster
 from clusterlab.check.properties import OnRequest, Property, UnlessServing
@@ -49,7 +51,7 @@ from clusterlab.fuzz.fault_plan import (
 from clusterlab.fuzz.gaps import WORK, RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
 from clusterlab.fuzz.guided.run import GuidedRun
-from clusterlab.fuzz.guided.seeds import is_crash_seed, is_delay_seed, root_of
+from clusterlab.fuzz.guided.seeds import is_crash_seed, is_delay_seed, is_loop_seed, root_of
 from clusterlab.fuzz.guided.step_crashes import LOSS_RATES, plan_step_crashes
 from clusterlab.fuzz.line_coverage import SourceLine
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
@@ -159,6 +161,8 @@ class SeedRunner:
         another seed, a run whose faults all came too late is repeated with earlier ones.
         """
         with no_garbage_collection():
+            if schedule is None and is_loop_seed(seed):
+                return _loop_run(seed, find_endless_run(self.model, root_of(seed)))
             run = _Run(self, seed, schedule)
             result = run.run()
             if schedule is None and seed >= 0 and result.ok and result.run_coverage.was_idle:
@@ -249,6 +253,22 @@ class CustomRunModel(Model, ABC):
 def runner_for(model: Model) -> SeedRunner:
     """Return the object that runs a model's seeds."""
     return model.runner() if isinstance(model, CustomRunModel) else SeedRunner(model)
+
+
+def _loop_run(seed: int, endless: EndlessRun | None) -> SeedRun:
+    """Return the result of a loop seed, which has a trace only if it failed."""
+    trace = Trace() if endless is None else endless.trace
+    return SeedRun(
+        seed=seed,
+        violations=[] if endless is None else [endless.violation],
+        reached={},
+        fault_counts=trace.fault_counts(),
+        operations=dict.fromkeys(("ok", "fail", "info"), 0),
+        faults_and_features=(),
+        events=len(trace),
+        duration_ms=trace[-1].at_ms if trace.events else 0.0,
+        trace=trace,
+    )
 
 
 def skipped_liveness(result: SeedResult) -> list[str]:

@@ -57,14 +57,6 @@ class NewestFirst(Lock):
         return max(self.queue, key=self.queue.get)
 
 
-class Aging(NewestFirst):
-    """Lets nobody fall more than 3,000 tickets behind."""
-
-    def pick(self):
-        oldest = Lock.pick(self)
-        return oldest if max(self.queue.values()) - self.queue[oldest] > 3000 else super().pick()
-
-
 class Customer(Node):
     ticket: int = volatile(0)
 

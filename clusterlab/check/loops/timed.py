@@ -27,7 +27,7 @@ from clusterlab.check.search.counterexample import apply_move
 from clusterlab.check.search.moves import Move
 from clusterlab.check.stuck_nodes import record_stuck_node
 from clusterlab.core.delays import Distribution
-from clusterlab.core.errors import NodeError
+from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Link, Pause, Range
 from clusterlab.core.network import Network, Switch
 from clusterlab.core.node import NodeId
@@ -48,6 +48,8 @@ IDLE_ROUNDS_MAX = 50
 """A run has left its loop if it takes this many times the loop's steps without repeating it."""
 PACES = (0.9, 0.5, 0.25, 0.1, 0.03)
 """The least delays to try for the messages of a loop, as shares of each link's range."""
+ENDS_LOOP = (NodeError, ScenarioError)
+"""A failed handler is no loop, and a liveness property may fail if it is asked this early."""
 
 LinkName: TypeAlias = tuple[NodeId, NodeId]
 
@@ -68,8 +70,8 @@ class EndlessRun(NamedTuple):
     def violation(self) -> Violation:
         """The violated property, and how far the loop was repeated."""
         explanation = (
-            f"{self.missing.rstrip('.')}. Every message arrives, but the same steps keep repeating "
-            f"(simulated {self.repetitions:,} times, for {self.until_ms / 1000:,.0f} s)"
+            f"after {self.repetitions:,} repetitions of the same steps in "
+            f"{self.until_ms / 1000:,.0f} s, with every message delivered, {self.missing}"
         )
         return Violation(self.goal.prop.name, explanation, self.trace[-1].at_ms)
 
@@ -308,7 +310,7 @@ def confirm_loop(
     """
     kinds = [_kind_of_move(move) for move in loop if move.kind in ("deliver", "fire")]
     for pace in PACES if kinds else ():
-        with suppress(NodeError):  # it ends the loop
+        with suppress(*ENDS_LOOP):
             guided = GuidedWorld(model, seed, pace, record=True)
             if (run := _confirm(guided, model, prop, way_in, kinds)) is not None:
                 return run

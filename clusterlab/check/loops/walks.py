@@ -18,9 +18,10 @@ from functools import partial
 from math import inf
 from random import Random
 from string import digits
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, Protocol
 
 from clusterlab.check.loops.timed import (
+    ENDS_LOOP,
     PACES,
     EndlessRun,
     GuidedWorld,
@@ -35,7 +36,6 @@ from clusterlab.check.loops.timed import (
 from clusterlab.check.loops.watching import GoalWatch, StepKind, watchable
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.moves import Move, delivery_move, invoke_move, timer_move
-from clusterlab.core.errors import NodeError
 from clusterlab.core.faults import Pause, Range, Resume
 from clusterlab.core.node import Node
 from clusterlab.sim.event_queue import Scheduled
@@ -43,6 +43,8 @@ from clusterlab.sim.world import World
 
 STEADY_STEPS_MAX = 5_000
 """A steady run looks for a repetition after this many steps, or at the deadline."""
+STEADY_RUNS_MAX, STEADY_RUNS_EVENTS = 8, 600
+"""One seed has several steady runs, if they are so short that they have fewer events in all."""
 WINDOW_STEPS = 1_000
 STAGGERS = (0, 2, 4, 10, 30)
 """The choices for how far apart the nodes and operations start, in multiples of a link's delay."""
@@ -109,15 +111,20 @@ class Outlines:
 
 # --- steady runs ---
 
-SteadyStart: TypeAlias = Callable[[bool], tuple[World, GoalWatch]]
-"""Starts the same steady run each time. Its argument says whether to record every event."""
+
+class SteadyStart(Protocol):
+    """Starts the same steady run each time."""
+
+    def __call__(self, *, record: bool) -> tuple[World, GoalWatch]:
+        """Return the run's world and its watch."""
 
 
 def steady_start(
     model: Model,
     seed: int,
-    record: bool,
     *,
+    record: bool,
+    variant: int = 0,
     delay_ms: float | None = None,
     prepare: Callable[[World], None] = lambda _: None,
 ) -> tuple[World, GoalWatch]:
@@ -127,10 +134,11 @@ def steady_start(
         model: The system.
         seed: The seed for everything random.
         record: Whether the trace gets every event.
+        variant: Selects other delays and times for the same seed.
         delay_ms: The delay of all links. By default, each gets one that the model allows.
         prepare: Changes the world before its nodes start.
     """
-    random, longest_ms = Random(f"steady {seed}"), 0.0
+    random, longest_ms = Random(f"steady {seed} {variant}"), 0.0
 
     def pick_delays(ranges: dict[LinkName, Range]) -> Mapping[LinkName, float]:
         nonlocal longest_ms
@@ -195,13 +203,13 @@ def settled_candidate(world: World, watch: GoalWatch, steps_max: int) -> Candida
 
 def confirm_steady(model: Model, start: SteadyStart, steps_max: int) -> EndlessRun | None:
     """Return a steady run if it is endless. `steps_max` is as for `settled_candidate`."""
-    world, watch = start(False)
+    world, watch = start(record=False)
     if (loop := settled_candidate(world, watch, steps_max)) is None:
         return None
     go_on = partial(world.advance, inf, steps_max=len(loop.steps))
     if (repetitions := keeps_looping(model, world, watch, loop.steps, go_on)) is None:
         return None
-    goal, (shown, shown_watch) = watch.unmet[0], start(True)
+    goal, (shown, shown_watch) = watch.unmet[0], start(record=True)
     for early in candidates(shown, shown_watch, steps_max + 2 * WINDOW_STEPS):
         if Counter(early.steps) == Counter(loop.steps):
             trace = trace_of(shown, early.first_event, goal.prop)
@@ -209,10 +217,16 @@ def confirm_steady(model: Model, start: SteadyStart, steps_max: int) -> EndlessR
     return None
 
 
-def steady_run(model: Model, seed: int) -> EndlessRun | None:
-    """Run a model with constant delays that its network allows, and return the run if endless."""
-    with suppress(NodeError):  # it ends the loop
-        return confirm_steady(model, partial(steady_start, model, seed), STEADY_STEPS_MAX)
+def steady_runs(model: Model, seed: int) -> EndlessRun | None:
+    """Run a model with constant delays that its network allows, and return an endless run."""
+    worlds: list[World] = []
+    for variant in range(STEADY_RUNS_MAX):
+        if sum(world.queue.count for world in worlds) > STEADY_RUNS_EVENTS:
+            break
+        start = partial(steady_start, model, seed, variant=variant, prepare=worlds.append)
+        with suppress(*ENDS_LOOP):
+            if (run := confirm_steady(model, start, STEADY_STEPS_MAX)) is not None:
+                return run
     return None
 
 
@@ -285,7 +299,7 @@ class _Walk:
 
 def walk(model: Model, seed: int) -> EndlessRun | None:
     """Walk away from one goal, and return the first candidate that is confirmed."""
-    with suppress(NodeError):  # it ends the loop
+    with suppress(*ENDS_LOOP):
         run, tried = _Walk(model, seed), set[Hashable]()
         outlines = Outlines(run.guided.world)
         for _ in range(WALK_STEPS):
@@ -299,3 +313,8 @@ def walk(model: Model, seed: int) -> EndlessRun | None:
             if endless := confirm_loop(model, run.watch.unmet[0].prop, way_in, moves, seed):
                 return endless
     return None
+
+
+def find_endless_run(model: Model, seed: int) -> EndlessRun | None:
+    """Try a few steady runs and a walk. The seed also determines the model's clients."""
+    return steady_runs(model, seed) or walk(model, seed)

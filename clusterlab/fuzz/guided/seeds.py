@@ -96,6 +96,16 @@ def is_delay_seed(seed: int) -> bool:
     return branches_of(seed) == [Branch(POSITIONS - 2, 3)]
 
 
+def loop_seed(root: int) -> int:
+    """Return a seed that looks for an endless run, as `loop_search.py` describes."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 9))
+
+
+def is_loop_seed(seed: int) -> bool:
+    """Whether `loop_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 9)]
+
+
 def branched(seed: int, branch: Branch) -> int:
     """Return the seed of the run that follows `seed` until `branch`."""
     earlier = [old for old in branches_of(seed) if old.position < branch.position]

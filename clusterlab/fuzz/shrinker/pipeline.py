@@ -48,6 +48,7 @@ from clusterlab.core.result import Result, Violation
 from clusterlab.core.spec import Spec
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.futures import cause_of_stall
+from clusterlab.fuzz.guided.seeds import is_loop_seed
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.scenario import scenario_text
@@ -189,7 +190,8 @@ class ShrunkSchedule(Result):
         )
         stall = self.examine_stall()
         told = () if stall is None else StallStory(stall).lines()
-        return "\n".join([title, *faults, *told, self.explanation])
+        titles = [title] if self.original_faults else []
+        return "\n".join([*titles, *faults, *told, self.explanation])
 
     def examine_stall(self) -> Stall | None:
         """Examine the run, if it is a stall.
@@ -318,6 +320,8 @@ def shrink_run(
     """
     require_model(model)
     property_name = _violated_property(run)
+    if is_loop_seed(run.seed):
+        return endless_schedule(run.violations[0], run.trace)
     if runs_programs(model):
         rerun = ProgramShrinker(model, run, property_name, on_progress).shrink(steps_max, shrink_s)
     else:
@@ -353,6 +357,14 @@ def shrink_run(
         property=property_name,
         cause=cause,
     )
+
+
+def endless_schedule(violation: Violation, trace: Trace) -> ShrunkSchedule:
+    """Describe an endless run. It has no faults to remove, and ends after a few repetitions."""
+    name, explanation, _ = violation
+    trace.meta |= {"property": name, "explanation": explanation}
+    summary = f"{name}: {explanation}"
+    return ShrunkSchedule(summary, [], trace, 0, trace[-1].at_ms, property=name, cause=Cause())
 
 
 def _is_timed(model: Model, name: str) -> bool:
