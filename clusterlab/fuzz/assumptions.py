@@ -237,7 +237,10 @@ class _Searcher:
                     break
 
     def rows_about_loops(self, declared: FuzzReport) -> Iterator[Row]:
-        """Drop what only progress assumes: that timeouts get long enough, and that luck turns."""
+        """Drop what all progress assumes: that timeouts get long enough, and that luck turns.
+
+        No model declares these assumptions, so each gets a row only if it is needed.
+        """
         # The search of the model as declared has already tried such timeouts and choices.
         safety = self._answer(declared, "safety")
         reliances = [(model, reliance_of(model)) for model in declared.fuzzed if may_loop(model)]
@@ -253,10 +256,9 @@ class _Searcher:
             self._show("looking for a loop")
             count = max(LOOP_SEEDS_MIN, self._runs // len(suitable))
             seeds = range(self._first_seed, self._first_seed + count)
-            progress = Answer("not in this search")
             if run := next(filter(None, (search(model, seeds) for model in suitable)), None):
                 progress = _needed(endless_schedule(run.violation, run.trace))
-            yield Row(assumption, instead, safety, progress)
+                yield Row(assumption, instead, safety, progress)
 
     def _row(self, steps: Sequence[Weakening]) -> Row:
         """Answer for both kinds of properties, with a single deep search if that finds nothing."""

@@ -7,4 +7,5 @@
 | Deciding which loop is a violation, and reporting it | `search` |
 | Finding loops in simulations, where numbers may grow | `walks`, `watching` |
 | Confirming a loop with real times | `timed`, `constants` |
+| The loops that need early timeouts or bad luck | `unlucky` |
 """
