@@ -75,3 +75,10 @@ def test_a_lease_is_claimed_once_the_record_is_unchanged_for_a_lease_on_the_loca
     # Of two who write at the same time one has the lease.
     store = Bench(LeaseStore("store")).receive("n1", WriteLease(0, Holder("n1", 1)))
     assert store.receive("n2", WriteLease(0, Holder("n2", 1))).only(LeaseIs).record.name == "n1"
+
+
+def test_a_candidate_leads_even_if_it_has_retried_before_the_confirmation():
+    bench = Bench(LeaseCandidate("n1", deadline_ms=1000)).receive("store", LeaseIs(0, Holder()))
+    bench.at(200).fire(TryDue()).at(400).fire(TryDue())
+    bench.at(450).receive("store", LeaseIs(1, Holder("n1", 1, 200)))
+    assert bench.set_timers() == {"DeadlineOver": 750}

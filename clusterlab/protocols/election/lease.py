@@ -183,8 +183,9 @@ class LeaseCandidate(Node):
         self.version, self.record, self.seen_ms = m.version, Holder(*m.record), self.now_ms
         if self.record.name != self.id:
             self.become_follower()
-        elif self.asked_ms is not None and self.record.renewed_ms == self.asked_ms:
-            self.become_leader(self.asked_ms + self.deadline_ms)
+        elif self.asked_ms is not None and self.record.renewed_ms <= self.asked_ms:
+            # On a slow network, this confirms an earlier write than the latest one.
+            self.become_leader(self.record.renewed_ms + self.deadline_ms)
 
     def become_leader(self, until_ms: int) -> None:
         """Act as leader until `until_ms`. A renewal extends the deadline."""
