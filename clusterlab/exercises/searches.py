@@ -170,9 +170,11 @@ class FuzzCheck:
 
 
 def _stalled(stall: Stall, name: str, explanation: str) -> CheckResult:
-    told = StallStory(stall)
-    story = told.story(summary_of(name, explanation))
-    return CheckResult("", name, explanation, stall.marked_trace(), story, stall=told.summary())
+    stall_story = StallStory(stall)
+    story = stall_story.story(summary_of(name, explanation))
+    return CheckResult(
+        "", name, explanation, stall.marked_trace(), story, stall=stall_story.summary()
+    )
 
 
 def without_messages(answer: Answer, *kinds: str) -> Answer:

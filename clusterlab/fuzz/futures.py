@@ -1,9 +1,9 @@
 """Finds the moment after which a stalled run could no longer finish.
 
-This is the "critical transition" of MaceMC (Killian, Anderson, Jhala and Vahdat, "Life, Death, and
-the Critical Transition", 2007). A future of a moment repeats the run up to that moment, ends all
-faults, and goes on with other random numbers. A binary search finds a moment from which no future
-finishes, although one does from the moment before it.
+This is the "critical transition" of MaceMC (Killian, Anderson, Jhala and Vahdat, NSDI 2007). A
+future of a moment repeats the run up to that moment, ends all faults, and goes on with other random
+numbers. A binary search finds a moment from which no future finishes, although one does from the
+moment before it.
 
 The futures are samples, and each has the property's deadline, so the result is no proof.
 """
@@ -35,6 +35,8 @@ def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> C
         name: The liveness property that the run violates.
         steps_max: The limit on the steps in all futures. If it is reached, no moment is reported.
     """
+    if run.events / EVENTS_PER_STEP > steps_max:
+        return Cause()
     runner = runner_for(model)
     for schedule in (run.schedule, None):  # the times of faults don't reproduce every guided run
         repeated = Future(runner, run.seed, schedule, inf, 0)

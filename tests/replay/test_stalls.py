@@ -81,7 +81,8 @@ def test_a_class_groups_stalls_by_their_pattern():
 
 def test_no_moment_is_claimed_beyond_the_limit_on_steps():
     model = model_for(SkipsTheLast)
-    cause = cause_of_stall(model, failing_run(model), "AllDelivered", steps_max=1)
+    run = failing_run(model)
+    cause = cause_of_stall(model, run, "AllDelivered", steps_max=run.events)
     assert (cause.turn_ms, cause.futures) == (None, 0)
     assert cause.stuck
 

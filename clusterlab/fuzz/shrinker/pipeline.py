@@ -189,9 +189,9 @@ class ShrunkSchedule(Result):
             f"The violation needs only {len(self.schedule)} of the {self.original_faults} faults:"
         )
         stall = self.examine_stall()
-        told = () if stall is None else StallStory(stall).lines()
+        steps = () if stall is None else StallStory(stall).lines()
         titles = [title] if self.original_faults else []
-        return "\n".join([*titles, *faults, *told, self.explanation])
+        return "\n".join([*titles, *faults, *steps, self.explanation])
 
     def examine_stall(self) -> Stall | None:
         """Examine the run, if it is a stall.

@@ -436,12 +436,12 @@ class Stall:
             turning = [Clue(step) for step in self.way_in[:2] if self.turn is not None]
             yield from [*general[:2], *turning, *general[2:]]
             return
-        told = [*self.loop, *reversed(self.way_in)]
+        in_story = [*self.loop, *reversed(self.way_in)]
         near = {self.stuck, *self._partners}
         yield from (clue for clue in self._losses() if clue.step.node in near)
         # A step that sends nothing may be the one that should have.
-        told.sort(key=lambda step: (bool(step.sends), self.stuck not in (step.node, step.src)))
-        yield from map(Clue, told)
+        in_story.sort(key=lambda step: (bool(step.sends), self.stuck not in (step.node, step.src)))
+        yield from map(Clue, in_story)
         samples = self.samples()
         own = [step for step in samples if self.concerns(step)]
         inputs = {(step.node, behavior(step)[1:3]) for step in own}
