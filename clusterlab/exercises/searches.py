@@ -15,7 +15,7 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.exercises.recording import not_recording
 from clusterlab.fuzz.fault_plan import sparing_lone_servers
-from clusterlab.fuzz.futures import cause_of_stall
+from clusterlab.fuzz.futures import FUTURES_STEPS_MAX, cause_of_stall
 from clusterlab.fuzz.fuzzer import fuzz_model
 from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.passes import NotReproducedError
@@ -28,8 +28,6 @@ STATES_MAX = 300_000
 """The model checker gives up after this many states. Correct answers have far fewer."""
 SHRINK_S = 5.0
 """The CPU time limit for shrinking a failing run."""
-FUTURES_STEPS_MAX = 40_000
-"""The limit on the search for the step after which a run could no longer finish."""
 EXPLAINED_EVENTS_MAX = 30
 """A counterexample with more events than this gets a trace but no step-by-step explanation."""
 SETUP_IMPOSSIBLE = "the run with which a search begins"

@@ -22,6 +22,8 @@ from clusterlab.replay.diagnosing.stalls import BEFORE_THE_RUN, Cause
 
 EVENTS_PER_STEP = 3
 """A typical step records its input, a message and a timer."""
+FUTURES_STEPS_MAX = 40_000
+"""A limit on the search for when somebody is waiting, as for feedback or a view."""
 FUTURES = 6
 """How many futures of a moment must fail before it is reported."""
 
@@ -35,7 +37,7 @@ def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> C
         name: The liveness property that the run violates.
         steps_max: The limit on the steps in all futures. If it is reached, no moment is reported.
     """
-    if run.events / EVENTS_PER_STEP > steps_max:
+    if run.events / EVENTS_PER_STEP > steps_max or "loop_from" in run.trace.meta:
         return Cause()
     runner = runner_for(model)
     for schedule in (run.schedule, None):  # the times of faults don't reproduce every guided run

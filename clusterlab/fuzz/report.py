@@ -32,14 +32,17 @@ from clusterlab.core.errors import SET_ORDER_HINT, ScenarioError
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
+from clusterlab.fuzz.futures import FUTURES_STEPS_MAX, cause_of_stall
 from clusterlab.fuzz.gaps import describe_gaps, describe_tracebacks, were_all_idle
 from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
 from clusterlab.fuzz.own_lines import record_own_lines, untested_own_lines
+from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
 from clusterlab.fuzz.shrinker.pipeline import STEPS_MAX
 from clusterlab.fuzz.tested_copies import CopyTest, find_copy_test, with_copy_test
 from clusterlab.fuzz.totals import SeedTotals
 from clusterlab.replay.diagnosing.diagnosis import Diagnosis
+from clusterlab.replay.diagnosing.stalls import Stall
 
 ITEMS_SHOWN, EXPLANATION_CHARS_MAX = 8, 300
 REPAIRS = ("heal", "resume", "release_message")
@@ -275,6 +278,20 @@ class FuzzReport(Result):
         command = debug_command(self.fuzzed, seed, steps_max)
         model = self.fuzzed[seed % len(self.fuzzed)]
         return diagnose(model, self.run, steps_max=steps_max, command=command)
+
+    def examine_stall(self) -> Stall | None:
+        """Examine the first failing seed, if it is a stall.
+
+        :meta private:
+        """
+        run, name = self.run, self.property or ""
+        if self.counterexample is not None or run is None or not self.fuzzed:
+            return None
+        model = self.fuzzed[run.seed % len(self.fuzzed)]
+        if name not in _property_names(model, "progress") or runs_programs(model):
+            return None
+        cause = cause_of_stall(model, run, name, FUTURES_STEPS_MAX)
+        return Stall(run.trace, run.trace.nodes, run.duration_ms, self.explanation, cause)
 
     def _copy_test(self) -> CopyTest:
         """Find the call on a copy of a node behind the model checker's counterexample, if any."""

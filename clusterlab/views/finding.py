@@ -132,13 +132,11 @@ class ViolationDisplay:
 
 
 def _stall_of(result: object, trace: Trace, explanation: str) -> Stall | None:
-    """Examine a shrunk fuzz run that stalls, or a trace that was saved with a loop."""
-    if hasattr(result, "examine_stall"):
-        stall: Stall | None = result.examine_stall()
-        return stall
-    if isinstance(result, Trace) and "loop_from" in trace.meta and trace.nodes:
+    """Examine a fuzz run that stalls, or a run that ends in a loop and has no story yet."""
+    stall: Stall | None = result.examine_stall() if hasattr(result, "examine_stall") else None
+    if stall is None and "loop_from" in trace.meta and trace.nodes and not hasattr(result, "story"):
         return Stall(trace, trace.nodes, trace.events[-1].at_ms, explanation)
-    return None
+    return stall
 
 
 def _at_its_end(sentence: Sentence, trace: Trace) -> Sentence:

@@ -51,6 +51,10 @@ def test_views_of_a_stall_mark_the_last_repetition_of_its_loop(tmp_path):
     assert first == saved.of("fire")[-1] or first == saved.of("fire")[-2]
     for result in (shrunk, found, saved):
         assert ViolationDisplay.of(result).data()["loop_from"] == first.seq
+    report = fuzz_model(model_for(SkipsTheLast), range(30), until_violation=True)
+    shown = ViolationDisplay.of(report)
+    assert "never sends it again" in str(shown.story)
+    assert "loop_from" in shown.data()
 
 
 def test_a_stall_in_which_nothing_happens_is_a_deadlock():

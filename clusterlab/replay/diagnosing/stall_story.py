@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from textwrap import wrap
 from typing import NamedTuple
 
-from clusterlab.core.display.words import join_with_and, pluralize
+from clusterlab.core.display.words import join_with_and, pluralize, truncate
 from clusterlab.core.node import NodeId
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal
@@ -16,7 +16,7 @@ from clusterlab.replay.source_lines import WIDTH, is_framework_field
 from clusterlab.replay.steps import RecordedStep, lost_fields
 from clusterlab.replay.story import Sentence, Story, describe_input
 
-MESSAGE_MAX = 90
+MESSAGE_MAX, NAMES_MAX = 90, 3
 
 
 class StallSummary(NamedTuple):
@@ -149,8 +149,10 @@ class StallStory:
         outputs = [data["msg"] for step in own for data in step.sends]
 
         def listed(messages: Sequence[object]) -> str:
-            last = {type(message).__name__: message for message in messages}
-            return join_with_and([_short(last[n]) if has_values else n for n in sorted(last)])
+            names = sorted({type(message).__name__ for message in messages})
+            if has_values and len(names) == 1:
+                return abbreviate(messages[-1], exact=True, most=MESSAGE_MAX // 2)
+            return _some(names)
 
         if subject is None:
             return f"the nodes keep sending {listed(outputs)}" if outputs else "nothing is sent"
@@ -175,7 +177,7 @@ class StallStory:
         stuck = self._stall.stuck
         is_restart = step.event.kind == "restart"
         if not is_restart and stuck in (None, step.node, step.src):
-            yield from brief_changes(step)[:2]
+            yield from (truncate(change, MESSAGE_MAX // 2) for change in brief_changes(step)[:2])
         receivers: dict[str, list[NodeId]] = defaultdict(list)
         is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
         for data in step.sends:
@@ -187,9 +189,13 @@ class StallStory:
         if step.crashes:
             yield "crashes"
         elif lost := [name for name in lost if not is_framework_field(step.after, name)]:
-            yield f"has forgotten {join_with_and(lost if len(lost) < 5 else [*lost[:3], 'more'])}"
+            yield f"has forgotten {_some(lost)}"
         elif not receivers:
             yield f"sends nothing to {stuck}" if step.sends else "sends nothing"
+
+
+def _some(names: Sequence[str]) -> str:
+    return join_with_and(names if len(names) <= NAMES_MAX else [*names[:NAMES_MAX], "more"])
 
 
 def _short(message: object) -> str:

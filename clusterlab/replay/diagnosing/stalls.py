@@ -193,6 +193,10 @@ class Stall:
         receivers = (data["dst"] for data in step.sends)
         return self.stuck in (None, step.node, step.src) or self.stuck in receivers
 
+    def _place(self, step: RecordedStep) -> tuple[bool, bool]:
+        """Whether a step is the stuck node's, and whether it handles a message of that node."""
+        return step.node == self.stuck, self.stuck is not None and step.src == self.stuck
+
     def _kind(self, step: RecordedStep) -> tuple[Any, ...]:
         """Like `behavior`, but tell the stuck node from the others."""
         ends = step.node, step.src, *(data["dst"] for data in step.sends)
@@ -286,7 +290,7 @@ class Stall:
     @cached_property
     def way_in(self) -> list[RecordedStep]:
         """The step of the turn, and the last steps before the loop that concern the stuck node."""
-        looping = {(step.node, behavior(step)[1:3]) for step in self.loop}
+        looping = {(self._place(step), behavior(step)[1:3]) for step in self.repeating}
         end = self.trace.meta.get("loop_from", self.loop[0].event.seq if self.loop else None)
         before = [step for step in self.steps if step.number and step.event.seq < (end or inf)]
         turning = [step for step in before if step is self.turning_step]
@@ -299,7 +303,7 @@ class Stall:
         restarts = [step for step in restarts if step.node == crashed][:1]
         waited_for = self._partners if self.is_deadlock else ()
         others = [s for s in after if self.concerns(s) or s.node in waited_for]
-        others = [s for s in others if (s.node, behavior(s)[1:3]) not in looping]
+        others = [s for s in others if (self._place(s), behavior(s)[1:3]) not in looping]
         count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(turning) - len(restarts)
         others = [step for step in others if step.input is not None and step not in restarts]
         others = self._first_of_kinds(reversed(others))
