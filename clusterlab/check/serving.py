@@ -1,6 +1,6 @@
 """The liveness property "every request is eventually served", which rules out starvation.
 
-`eventually` can't say this. A node that asks again and again has to be served again and again, and
+`eventually` can't say this. A node that keeps making requests has to be served again and again, and
 there may be no moment at which nobody waits. So each node is followed on its own, step by step.
 """
 
@@ -84,8 +84,8 @@ def served(
             A node that lacks a field that the function reads, such as a server, never waits.
         within_ms: The fuzzer's deadline, in milliseconds after the request or after the faults
             stop, whichever is later.
-        note: The name of a note that also counts as being served. Use it if a node asks again in
-            the very step in which it is served, so that `is_waiting` stays true.
+        note: The name of a note that also counts as being served. Use it if a node makes its next
+            request in the very step that serves it, so that `is_waiting` stays true.
 
     Raises:
         ScenarioError: If `within_ms` is not positive.
@@ -95,7 +95,7 @@ def served(
         'NoStarvation'
     """
     check_deadline("served", name, within_ms)
-    return Served(name, "eventually", is_waiting, within_ms=within_ms, note=note)(is_waiting)
+    return Served(name, "eventually", missing_predicate, within_ms=within_ms, note=note)(is_waiting)
 
 
 def describe_waiting(nodes: list[NodeId]) -> str:

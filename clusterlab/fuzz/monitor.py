@@ -209,7 +209,7 @@ class _MonitoredRequests(_MonitoredProperty):
         self._since_ms: dict[NodeId, float] = {}
 
     def record_step(self, node: NodeId, effects: Sequence[RawEffect]) -> None:
-        """End a node's wait if its step serves it, even if it asks again in that step."""
+        """End a node's wait if its step serves it, even if that step makes a new request."""
         if node in self._since_ms and self.prop.is_served_by(effects):
             del self._since_ms[node]
             self.is_stale = True

@@ -30,7 +30,7 @@ class Desk(Node):
 
 
 class Customer(Node):
-    """Asks again in the step in which it is served."""
+    """Makes its next request in the step in which it is served."""
 
     is_waiting: bool = volatile(False)
 

@@ -180,7 +180,7 @@ class GoalGraph:
     def _missed_goals(self, fields: Fields, met: int) -> int:
         # Results aren't cached, because the cache would be larger than the graph.
         state = next(iter(self._predicates.values())).global_state(fields)
-        missed, waiting = 0, []
+        missed, waiting = 0, list[str]()
         for index, (prop, node) in enumerate(self.goals):
             if node is not None and isinstance(prop, Served):
                 waiting = waiting if node else prop.waiting_nodes(state)

@@ -127,7 +127,7 @@ class LoopSearch(NamedTuple):
         if nearest:
             self._report(graph, min(nearest, key=lambda loop: loop.state), report)
             return []
-        undecided = {}
+        undecided: dict[str, None] = {}
         for goal in goals if graph.has_fired_timers else ():
             for number, loop in enumerate(FairLoops(graph, goal, timers=True).nearest_first()):
                 is_trap = loop.is_trap and self._may_ignore_delays

@@ -84,7 +84,7 @@ class Tossing(Spinner):
         self.send(self.id, self.choose([Again(), Finish()]))
 
 
-class TossingInVain(Spinner):
+class TossingForever(Spinner):
     side: int = volatile(0)
 
     def on_again(self, src, m):
@@ -92,7 +92,7 @@ class TossingInVain(Spinner):
         super().on_again(src, m)
 
 
-class TossingTwice(TossingInVain):
+class TossingTwice(TossingForever):
     """Finishes after two heads in a row, so the way out is one step away from the coin."""
 
     def on_again(self, src, m):
@@ -129,7 +129,7 @@ def loop_searches(model, states=3_000):
 @pytest.mark.parametrize(
     "faults", [RELIABLE, replace(RELIABLE, delay_max_ms=5)], ids=["async", "sync"]
 )
-@pytest.mark.parametrize("node", [Spinner, Snoozing, TossingInVain])
+@pytest.mark.parametrize("node", [Spinner, Snoozing, TossingForever])
 def test_a_loop_in_which_every_step_is_taken_is_a_violation(node, faults):
     report = explore(model(node("a"), faults=faults))
     assert report.explanation == "a loop of 1 step can repeat forever, and a.is_done = False"
@@ -210,14 +210,14 @@ class Beating(Node):
     """Sends heartbeats forever, and tells `a` to finish in the first one or in every one."""
 
     repeats: bool
-    has_told: bool = volatile(False)
+    has_sent: bool = volatile(False)
 
     def on_start(self):
         self.set_timer(Pulse(), 50)
 
     def on_pulse(self, t):
-        self.send("a", Finish() if self.repeats or not self.has_told else Again())
-        self.has_told = True
+        self.send("a", Finish() if self.repeats or not self.has_sent else Again())
+        self.has_sent = True
         self.on_start()
 
 
