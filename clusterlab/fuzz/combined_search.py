@@ -16,7 +16,9 @@ from clusterlab.fuzz.guided.search import (
     crash_seeds,
     may_crash_in_steps,
     may_outlast_restart,
+    may_stall,
     may_stall_broadcasts,
+    progress_seeds,
     restart_seeds,
     situation_seeds,
 )
@@ -38,6 +40,8 @@ BROADCASTS_SHARE, RESTARTS_SHARE, CRASHES_SHARE = 0.1, 0.1, 0.1
 """The shares for partial broadcasts, stale replies and crashes, taken from the guided runs."""
 LOOPS_SHARE = 0.05
 """The share for the search for endless runs, which is taken from them too."""
+PROGRESS_SHARE = 0.05
+"""The share for quiet runs and lasting faults, likewise."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -75,6 +79,11 @@ def deep_search(
     crash. The last runs place **crashes in steps**, from `on_start` on and in the middle of
     broadcasts, and always check liveness. They test algorithms that finish before a fault at a
     random time would come.
+
+    If the model has liveness properties, another half as many runs look only for stalls, before the
+    model checker. A **quiet run** has one fault, such as a restart in the middle of a transfer, and
+    no later election or request that could repair the damage. The others keep one of the model's
+    `Faults.lasting` in place while they wait.
 
     At the very end, it looks for a **fair loop**: a run that repeats the same steps forever,
     although every message arrives in time and all randomness is fair.
@@ -115,7 +124,7 @@ def deep_search(
     model_check = model_check and not any(map(runs_programs, given))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
     shares = _further_shares(given)
-    situations_share, broadcasts_share, restarts_share, crashes_share = shares
+    situations_share, broadcasts_share, restarts_share, crashes_share, progress_share = shares
     fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
     loops_s = (seconds or 0.0) * LOOPS_SHARE if any(map(may_loop, given)) else 0.0
     fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares)) - loops_s
@@ -163,6 +172,8 @@ def deep_search(
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
+    if progress_share and not is_over():
+        report.progress_runs = len(run_more(progress_seeds, progress_share))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
     unexplored = _check_models(report, given, rare) if checks_first and not is_over() else ()
     if broadcasts_share and not is_over():
@@ -203,7 +214,7 @@ def _is_slow_to_explore(model: Model) -> bool:
     return model.faults.delay_max_ms is not None
 
 
-def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float]:
+def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float, float]:
     """Return each further phase's share of a time limit, which is 0 if no model suits it."""
     may_lose = any(model.faults.loses_messages for model in models)
     return (
@@ -211,6 +222,7 @@ def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float
         BROADCASTS_SHARE if any(map(may_stall_broadcasts, models)) else 0.0,
         RESTARTS_SHARE if any(map(may_outlast_restart, models)) else 0.0,
         CRASHES_SHARE if any(map(may_crash_in_steps, models)) else 0.0,
+        PROGRESS_SHARE if any(map(may_stall, models)) else 0.0,
     )
 
 

@@ -115,11 +115,16 @@ def diagnose_shrunk(
             servers = "crashed servers stay down"
         elif tolerated:
             servers = f"at most {pluralize(tolerated, 'server')} may stay down"
+        ending = f"{heals}, and {servers}."
+        if run.lasting is not None:
+            ending = "All servers are up in the end, but one fault of the network lasts."
         faults = [
             f"Faults in seed {run.seed} (shrunk from {before} to {after}):",
             *_fault_lines(schedule),
-            f"{heals}, and {servers}.",
+            ending,
         ]
+        if run.lasting is not None and not before:
+            faults = [ending]
         if is_loop_seed(run.seed):
             faults = ["Nothing is lost, and the loop needs no slow message and no early timeout."]
         if runs_programs(model):

@@ -187,9 +187,35 @@ class _MonitoredProperty:
         self.is_active = prop.kind != "eventually"
         self.reads_messages = prop.messages is not None
         self.is_stale = True
+        self._excused: Sequence[frozenset[NodeId]] = ()
+        self._running = state.up
+
+    def excuse(self, choices: Sequence[frozenset[NodeId]]) -> None:
+        """Let the property hold if it does without any one of these sets of nodes."""
+        self._excused = choices
+        self.set_running(self._running)
+
+    def set_running(self, nodes: frozenset[NodeId]) -> None:
+        """Record a crash or a restart. The state shows the first choice of excused nodes."""
+        self.is_stale, self._running = True, nodes
+        self.state.up = nodes - self._excused[0] if self._excused else nodes
 
     def evaluate(self) -> bool | str:
         """Evaluate the property. Return True if it holds. Otherwise, return False or a string."""
+        result = self._call_predicate()
+        if result is True or len(self._excused) < 2:
+            return result
+        first_choice = self.state.up
+        try:
+            for excused in self._excused[1:]:
+                self.state.up = self._running - excused
+                if self._call_predicate() is True:
+                    return True
+        finally:
+            self.state.up = first_choice
+        return result
+
+    def _call_predicate(self) -> bool | str:
         self.is_stale = self.reads_messages
         result = call_user_code(self.prop.name, self.prop.predicate, self.state)
         if self.state.messages_were_read:
@@ -207,6 +233,11 @@ class _MonitoredRequests(_MonitoredProperty):
         self._world = world
         self._start_ms: float | None = None
         self._since_ms: dict[NodeId, float] = {}
+
+    @override
+    def excuse(self, choices: Sequence[frozenset[NodeId]]) -> None:
+        """Require service only for the nodes that no choice excuses."""
+        super().excuse([frozenset().union(*choices)])
 
     def record_step(self, node: NodeId, effects: Sequence[RawEffect]) -> None:
         """End a node's wait if its step serves it, even if that step makes a new request."""
@@ -408,7 +439,7 @@ class PropertyMonitor(Observer):
         if has_crashed or is_start:
             up_nodes = self._up_nodes()
             for monitored in self._monitored:
-                monitored.is_stale, monitored.state.up = True, up_nodes
+                monitored.set_running(up_nodes)
         for name in changed:
             for monitored in self._readers[name]:
                 self._has_stale = monitored.is_stale = True
@@ -436,15 +467,19 @@ class PropertyMonitor(Observer):
         if violations:
             raise ViolationError(violations)
 
-    def start_liveness_checks(self) -> None:
-        """Start evaluating the liveness properties. Each is evaluated until it becomes true."""
+    def start_liveness_checks(self, excused: Sequence[frozenset[NodeId]] = ()) -> None:
+        """Start evaluating the liveness properties. Each is evaluated until it becomes true.
+
+        A property may leave any one of the `excused` sets of nodes out of `state.up`.
+        """
         if not self._reads_fields:
             self._reads_fields = True
             for node_views in self._nodes.values():
                 node_views.changes()
         for monitored in self._monitored:
             if monitored.prop.kind == "eventually":
-                monitored.is_active = monitored.is_stale = True
+                monitored.is_active = True
+                monitored.excuse(excused)
                 if (ghost := monitored.prop.ghost) is not None:
                     note = (monitored.state.ghost, WORLD, FAULTS_STOPPED, None)
                     monitored.state.ghost = call_user_code(monitored.prop.name, ghost.fold, *note)

@@ -14,6 +14,7 @@ from itertools import combinations
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
+from clusterlab.check.model.faults import LASTING_PHRASES
 from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.check.search.report import ProgressReporter, Report
@@ -146,6 +147,8 @@ class FuzzReport(Result):
     """:meta private:"""
     crash_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
+    progress_runs: int = field(default=0, repr=False, kw_only=True)
+    """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
     evidence: tuple[Evidence, ...] = field(default=(), repr=False, kw_only=True)
@@ -198,7 +201,15 @@ class FuzzReport(Result):
     @builtins.property
     def assumptions(self) -> str:
         """The system models of the runs. One in which fewer properties were checked says so."""
-        return _assumptions(self.fuzzed, ("safety", "progress"))
+        return self._assumptions_for(("safety", "progress"))
+
+    def _assumptions_for(self, kinds: Sequence[Kind]) -> str:
+        """Name the lasting faults only for progress, and only if a run has tried them."""
+        was_tried = any(each.lasting for each in self.evidence) or (self.run and self.run.lasting)
+        if "progress" in kinds and was_tried:
+            return _assumptions(self.fuzzed, kinds)
+        models = [replace(one, faults=replace(one.faults, lasting=())) for one in self.fuzzed]
+        return _assumptions(models, kinds)
 
     @builtins.property
     def safety(self) -> Claim:
@@ -222,7 +233,7 @@ class FuzzReport(Result):
         is_progress = kind == "progress"
         return Claim.of(
             kind,
-            _assumptions(self.fuzzed, (kind,)),
+            self._assumptions_for((kind,)),
             self.evidence,
             has_property=bool(liveness) if is_progress else self._has_safety_property,
             is_violated=any((name in liveness) == is_progress for name in violated - {None}),
@@ -405,6 +416,9 @@ class FuzzReport(Result):
         if self.crash_runs:
             runs = pluralize(self.crash_runs, "more run")
             lines.append(f"Crashes in steps: {runs} with aimed crashes found no violation.")
+        if self.progress_runs:
+            runs = pluralize(self.progress_runs, "more run")
+            lines.append(f"Quiet runs and lasting faults: {runs} found no violation.")
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
@@ -574,7 +588,7 @@ def without_statistics(report: FuzzReport) -> str:
 
 def _run_count(report: FuzzReport) -> int:
     further = report.situation_runs, report.broadcast_runs, report.restart_runs, report.crash_runs
-    return report.seeds + sum(further)
+    return report.seeds + sum(further) + report.progress_runs
 
 
 def in_brief(report: FuzzReport) -> str:
@@ -754,8 +768,15 @@ class ReportBuilder:
             if not result.undecided and all(each.property in liveness for each in result.violations)
         ]
         yield Evidence("violation", "sampled", len(safe), "run")
-        waited = sum(result.ok and bool(result.run_coverage.checked_liveness) for result in safe)
-        yield Evidence("stall", "sampled", waited, "run")
+        waited = Counter(
+            result.lasting and result.lasting.kind
+            for result in safe
+            if result.ok and result.run_coverage.checked_liveness
+        )
+        yield Evidence("stall", "sampled", waited.pop(None, 0), "run")
+        for kind, phrase in LASTING_PHRASES.items():
+            if kind in waited:
+                yield Evidence("stall", "sampled", waited[kind], "run", (phrase,))
 
     def not_covered(self, more: Sequence[SeedResult] = ()) -> tuple[str, ...]:
         """Describe the gaps that remain after all results so far, and after some `more`."""

@@ -50,9 +50,19 @@ from clusterlab.fuzz.fault_plan import (
 )
 from clusterlab.fuzz.gaps import WORK, RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
+from clusterlab.fuzz.guided.lasting_faults import LastingCase, LastingFault
+from clusterlab.fuzz.guided.quiet_runs import operation_count
 from clusterlab.fuzz.guided.run import GuidedRun
-from clusterlab.fuzz.guided.seeds import is_crash_seed, is_delay_seed, is_loop_seed, root_of
-from clusterlab.fuzz.guided.step_crashes import LOSS_RATES, plan_step_crashes
+from clusterlab.fuzz.guided.seeds import (
+    is_chain_seed,
+    is_crash_seed,
+    is_delay_seed,
+    is_loop_seed,
+    lasting_case,
+    quiet_case,
+    root_of,
+)
+from clusterlab.fuzz.guided.step_crashes import LOSS_RATES, plan_crash_chain, plan_step_crashes
 from clusterlab.fuzz.line_coverage import SourceLine
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.fuzz.nemesis import (
@@ -113,6 +123,11 @@ class SeedResult(Result):
     """:meta private:"""
     run_coverage: RunCoverage = field(default=RunCoverage(), repr=False, kw_only=True)
     """:meta private:"""
+    lasting: LastingFault | None = field(default=None, repr=False, kw_only=True)
+    """The fault that stayed in place while the run waited for progress, if there was one.
+
+    :meta private:
+    """
 
     @property
     def ok(self) -> bool:
@@ -349,6 +364,12 @@ class _Run:
         self.monitor: PropertyMonitor | None = None
         self.world: World | None = None
         self.has_checked_liveness = False
+        self.lasting_case: LastingCase | None = None
+        if (case := lasting_case(seed)) is not None and self.faults.lasting:
+            self.lasting_case = LastingCase(self.faults, Random(f"lasting {self.root_seed}"), case)
+        self.lasting: LastingFault | None = None
+        self.is_quiet = quiet_case(seed) is not None or self.lasting_case is not None
+        """Whether the run avoids the crashes and operations that could end a stall by accident."""
 
     def run(self, until_ms: float = inf) -> SeedRun:
         """Run the fault phase and the recovery phase, and then check the history."""
@@ -395,15 +416,22 @@ class _Run:
         servers, clients = self.runner.cluster(self.seed)
         network = self.model.network or default_network(self.faults)
         world = World(servers, seed=self.root_seed, network=network)
-        crashes.obey(
-            world, self.faults, LOSS_RATES if is_crash_seed(self.seed) else crashes.LOSS_RATES
-        )
+        loss_rates = LOSS_RATES if is_crash_seed(self.seed) else crashes.LOSS_RATES
+        crashes.obey(world, self.faults, (0.0,) if is_chain_seed(self.seed) else loss_rates)
         check_nodes([*servers, *clients])
         for client in clients:
             world.add_client(client)
         check_cluster(self.model, servers, clients)
         if self.schedule is None and is_crash_seed(self.seed):
             self.schedule = self._step_crashes(world)
+        elif self.schedule is None and is_chain_seed(self.seed):
+            crashable = self.runner.crashable_nodes(self.seed, world.servers)
+            random = Random(f"chain {self.root_seed}")
+            self.schedule = plan_crash_chain(self._rehearse, random, crashable)
+        elif self.schedule is None and self.lasting_case is not None:
+            crashable = self.runner.crashable_nodes(self.seed, world.servers)
+            may_restart = self.runner.allows(Restart)
+            self.schedule = self.lasting_case.restarts(crashable) if may_restart else []
         elif self.schedule is None and self.seed < 0:
             self._start_guided_run(world)
         elif self.schedule is None:
@@ -461,17 +489,14 @@ class _Run:
         adversary = Adversary(
             world, lambda fault: self._inject(world, fitted_to_links(fault, faults)), limits
         )
-        self.guided = GuidedRun(adversary, self.seed, faults.fault_phase_ms)
+        self.guided = GuidedRun(adversary, self.seed, self.model)
 
     def _fault_phase(self, world: World, until_ms: float) -> None:
         """Inject the faults and submit the operations at their scheduled times."""
         random = Random(f"operations {self.root_seed}")
-        last = random.uniform(0, self.faults.fault_phase_ms)  # so some runs get a burst
-        if is_delay_seed(self.seed):  # operations that overlap have more messages to reorder
-            last *= random.choice(BURST_SHARES)
-        calls = [(random.uniform(0, last), pair) for pair in self.model.invoke]
-        actions: list[tuple[float, Fault | tuple[NodeId, Message]]] = [
-            *calls,
+        actions: list[tuple[float, LastingCase | Fault | tuple[NodeId, Message]]] = [
+            *([(self.lasting_case.start_ms, self.lasting_case)] if self.lasting_case else ()),
+            *self._timed_operations(random),
             *(self.schedule or ()),
         ]
         self.injected = []
@@ -481,7 +506,11 @@ class _Run:
             self._advance(world, at_ms)
             if isinstance(action, MessageFault) and action.message >= len(world.trace):
                 world.advance_to(at_ms)  # an operation of this very moment sends the message
-            if isinstance(action, Fault):
+            if isinstance(action, LastingCase):
+                self.lasting = action.draw(world)
+                for link in self.lasting.links:
+                    world.apply(link)
+            elif isinstance(action, Fault):
                 if isinstance(self.injector, LeaderIsolation) and self.injector.conflicts_with(
                     action
                 ):
@@ -492,16 +521,35 @@ class _Run:
                 ):
                     self._inject(world, fault)
             else:
-                name, operation = action
-                leader = (
-                    world.leader()
-                    if self.model.invoke_on_leader and random.random() < 0.5
-                    else None
-                )
-                check_request(world, leader or name, operation)
-                world.submit(leader or name, operation)
-                self.submitted.append((leader or name, operation))
+                self._submit(world, action, random)
         self._advance(world, until_ms)
+
+    def _submit(self, world: World, invocation: Invocation, random: Random) -> None:
+        name, operation = invocation
+        if self.model.invoke_on_leader and (self.is_quiet or random.random() < 0.5):
+            name = world.leader() or name
+        if self._spares_operations():  # with so few, each should be one that suits the server
+            suitable = [each for receiver, each in self.model.invoke if receiver == name]
+            operation = random.choice(suitable or [operation])
+        check_request(world, name, operation)
+        world.submit(name, operation)
+        self.submitted.append((name, operation))
+
+    def _timed_operations(self, random: Random) -> list[tuple[float, Invocation]]:
+        """Choose when to submit the model's operations."""
+        phase_ms, operations = self.faults.fault_phase_ms, self.model.invoke
+        if self._spares_operations():
+            count = min(operation_count(quiet_case(self.seed), random), len(operations))
+            chosen = random.sample(operations, count)
+            return [(random.uniform(0.2, 0.8) * phase_ms, pair) for pair in chosen]
+        last = random.uniform(0, phase_ms)  # so some runs get a burst
+        if is_delay_seed(self.seed):  # operations that overlap have more messages to reorder
+            last *= random.choice(BURST_SHARES)
+        return [(random.uniform(0, last), pair) for pair in operations]
+
+    def _spares_operations(self) -> bool:
+        """Whether this run may leave out operations, since a property asks for those it needs."""
+        return self.is_quiet and any(isinstance(prop, OnRequest) for prop in self.model.properties)
 
     def _advance(self, world: World, until_ms: float) -> None:
         """Advance the simulation to `until_ms`, injecting any faults that react to the run."""
@@ -546,7 +594,12 @@ class _Run:
             crashable, random.randrange(min(self.faults.tolerated_failures, len(crashable)) + 1)
         )
         checks_liveness = self.seed >= 0 or random.random() < LIVENESS_SHARE
-        checks_liveness = checks_liveness or is_crash_seed(self.seed) or is_delay_seed(self.seed)
+        is_aimed = is_crash_seed(self.seed) or is_delay_seed(self.seed)
+        checks_liveness = checks_liveness or is_aimed
+        if self.is_quiet or is_chain_seed(self.seed):
+            down = [name for name in crashable if world.health(name) == "dead"]
+            tolerated = 0 if self.lasting else self.faults.tolerated_failures
+            left_down, checks_liveness = down[:tolerated], True
         if self.guided is not None and self.guided.situations is not None:
             away = [name for name in self.guided.situations.away if name in crashable]
             left_down, checks_liveness = away[: self.faults.tolerated_failures], True
@@ -558,7 +611,7 @@ class _Run:
         self._heal(world, except_for=left_down)
         is_final = is_delay_seed(self.seed) and _comes_to_rest(world)
         start_ms = world.now_ms
-        repeated = () if is_final else self.model.invoke
+        repeated = () if is_final or self._spares_operations() else self.model.invoke
         for name, operation in (
             repeated if self.model.invoke_again else _missed(world, self.submitted)
         ):
@@ -570,13 +623,37 @@ class _Run:
             if any(map(_is_success, world.trace.rare_events({"return"}, first))):
                 return []
         self.has_checked_liveness = True
-        self.monitor.start_liveness_checks()
+        self.monitor.start_liveness_checks(self.lasting.excused if self.lasting else ())
+        violations = []
+        if self._spares_operations():  # the requests could repair a stall, so they come last
+            violations = self._await_progress(world, left_down, start_ms, with_requests=False)
+            start_ms = start_ms if violations else world.now_ms - REQUEST_INTERVAL_MS
+        violations = violations or self._await_progress(world, left_down, start_ms)
+        if self.lasting is None:
+            return violations
+        remark = f" (one fault lasts: {self.lasting.description})"
+        return [one._replace(explanation=one.explanation + remark) for one in violations]
+
+    def _await_progress(
+        self,
+        world: World,
+        left_down: Sequence[NodeId],
+        start_ms: float,
+        *,
+        with_requests: bool = True,
+    ) -> list[Violation]:
+        """Wait until the liveness properties hold, or until one of them is overdue."""
+        assert self.monitor is not None
         turn = 0
         while (
-            pending := self.monitor.pending_liveness()
+            pending := [
+                prop
+                for prop in self.monitor.pending_liveness()
+                if with_requests or not isinstance(prop, OnRequest)
+            ]
         ) or world.now_ms < start_ms + RECOVERY_PHASE_MS:
             elapsed_ms = world.now_ms - start_ms
-            if overdue := [p for p in pending if elapsed_ms >= self.monitor.deadline_ms(p)]:
+            if overdue := [p for p in pending if elapsed_ms >= self._deadline_ms(p)]:
                 if not all(isinstance(p, UnlessServing) for p in overdue) or not _is_serving(world):
                     return self.monitor.liveness_violations(pending, start_ms)
                 if overdue == pending:
@@ -590,13 +667,20 @@ class _Run:
                 self._heal(world, except_for=left_down)
         return self._await_stability(world, start_ms)
 
+    def _deadline_ms(self, prop: Property) -> float:
+        """Return how long after the fault phase a liveness property is overdue."""
+        assert self.monitor is not None
+        if self.lasting is None or isinstance(prop, UnlessServing):
+            return self.monitor.deadline_ms(prop)
+        return self.monitor.deadline_ms(prop) * self.lasting.slowdown
+
     def _await_stability(self, world: World, start_ms: float) -> list[Violation]:
         """Give a `stays` property that has lapsed until its deadline to hold for a whole phase."""
         assert self.monitor is not None
         stable_at_ms = world.now_ms
         while (lapsed := self.monitor.lapsed()) or world.now_ms < stable_at_ms:
             elapsed_ms = world.now_ms - start_ms
-            if overdue := [p for p in lapsed if p.ghost or elapsed_ms >= (p.within_ms or 0.0)]:
+            if overdue := [p for p in lapsed if p.ghost or elapsed_ms >= self._deadline_ms(p)]:
                 return self.monitor.liveness_violations(overdue, start_ms)
             if lapsed:
                 stable_at_ms = world.now_ms + RECOVERY_PHASE_MS
@@ -614,7 +698,12 @@ class _Run:
             except_for = [*except_for, *crashed]
         for node in crashed if self.faults.restarts == "lose" else ():
             world.apply(Restart(node, "lose"))
-        heal_all(world, except_for=except_for, reset_clocks=self.faults.clock_ratio is None)
+        if self.lasting is None:
+            heal_all(world, except_for=except_for, reset_clocks=self.faults.clock_ratio is None)
+            return
+        for node in crashed:  # such a run has no other faults
+            if node not in except_for and world.health(node) == "dead":
+                world.apply(Restart(node))
 
     @cached_property
     def _history(self) -> History:
@@ -642,6 +731,7 @@ class _Run:
             abstract_states=self.guided.reached if self.guided is not None else {},
             copied_objects=self.monitor.copied_objects() if self.monitor is not None else 0,
             run_coverage=self._coverage(fault_counts),
+            lasting=self.lasting,
             schedule=self.injected,
             trace=trace,
         )

@@ -88,6 +88,26 @@ CLAIMS = (
         ("with disk loss", "equal clock rates"),
         some_models_of=("dynamo", "convergent"),
     ),
+    Claim(
+        "Raft and Multi-Paxos make progress under steady delays",
+        ("steady-delays",),
+        all_models_of=(
+            *("raft", "raft-disk", "raft-sessions", "raft-snapshots", "raft-production"),
+            *("raft-membership", "raft-complete", "multipaxos"),
+        ),
+        some_models_of=("replica-set",),
+    ),
+    Claim(
+        "With leases, Multi-Paxos also survives a partial partition",
+        ("partial-partition",),
+        some_models_of=("multipaxos",),
+    ),
+    Claim(
+        "survives that, a one-way link and a slow node, as long as its voters don't change",
+        ("partial-partition", "one-way-link", "slow-node"),
+        all_models_of=("raft-production",),
+        some_models_of=("raft-membership", "raft-complete"),
+    ),
 )
 
 

@@ -44,6 +44,13 @@ CRASH_SETTINGS = ("crashable", *RESTART_SETTINGS, "down_max", "recovering", "tol
 
 Links: TypeAlias = Literal["fair-loss", "reliable", "fifo", "lossy-fifo"]
 Failures: TypeAlias = Literal["none", "crash-stop", "crash-recovery"]
+Lasting: TypeAlias = Literal["partial-partition", "one-way-link", "slow-node", "steady-delays"]
+LASTING_PHRASES: dict[Lasting, str] = {
+    "partial-partition": "a partial partition",
+    "one-way-link": "a one-way link",
+    "slow-node": "a slow node",
+    "steady-delays": "steady delays",
+}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,6 +99,17 @@ class Faults:
         fault_phase_ms: How long the fuzzer injects faults, in simulated milliseconds.
         tolerated_failures: The number of servers that may stay down after the fault phase, while
             the fuzzer waits for the liveness properties.
+        lasting: The faults that may never end, and that the liveness properties must survive. The
+            deep search tries one at a time, and leaves no server down meanwhile. In a
+            "partial-partition", a minority of the servers lose their links to each other and to
+            some of the rest. With a "one-way-link", one server can't send to some or all of the
+            others, or can't receive from them. Messages between a "slow-node" and the other servers
+            take up to 40 times the network's longest delay. With "steady-delays", each link between
+            servers has a constant delay, of up to 3 times that. No delay exceeds `delay_max_ms`,
+            and the properties' deadlines grow with the delays, up to tenfold.
+            A majority of the servers always stay connected to each other and to the clients, and a
+            liveness property sees only them in `state.up`. If there are several such majorities,
+            it has to hold for one.
 
     Raises:
         ScenarioError: If a value is invalid, or has no effect in combination with the others.
@@ -115,6 +133,7 @@ class Faults:
     clock_error_ms: int | None = None
     fault_phase_ms: float = FAULT_PHASE_MS
     tolerated_failures: int = 0
+    lasting: tuple[Lasting, ...] = ()
 
     def __post_init__(self) -> None:
         self._check_system_model()
@@ -122,6 +141,8 @@ class Faults:
         self._check_crashes()
         self._check_without()
         self._check_contradictions()
+        self._check_lasting()
+        vars(self).update(lasting=tuple(name for name in LASTING_PHRASES if name in self.lasting))
         if self._has_no_crashable_node():
             vars(self).update(failures="none", crashable=None)
         if self.fault_phase_ms < 0:
@@ -236,6 +257,25 @@ class Faults:
                     "Remove or change one of them."
                 )
 
+    def _check_lasting(self) -> None:
+        names = get_args(Lasting)
+        is_list = isinstance(self.lasting, Collection) and not isinstance(self.lasting, str)
+        if not is_list or any(name not in names for name in self.lasting):
+            raise ScenarioError(
+                f"lasting={self.lasting!r} is not valid. Use a tuple with some of {names!r}, such "
+                "as `lasting=('slow-node',)`."
+            )
+        for name in self.lasting:
+            if name in ("partial-partition", "one-way-link") and not self.loses_messages:
+                raise ScenarioError(
+                    f"links={self.links!r} contradicts {name!r} in `lasting`, because a blocked "
+                    "link loses messages. Remove or change one of them."
+                )
+        if self.lasting and not self.allows(Link):
+            raise ScenarioError(
+                "`without` rules out Link faults, which `lasting` needs. Remove one of them."
+            )
+
     def _has_no_crashable_node(self) -> bool:
         return self.crashable is not None and not self.crashable
 
@@ -271,6 +311,7 @@ class Faults:
         """State the links, the failures, the timing and any further limits in one phrase."""
         limits = [describe_clocks(self)]
         limits += [f"no {kind.__name__} faults" for kind in further_exclusions(self)]
+        limits += [f"lasting faults ({', '.join(self.lasting)})"] if self.lasting else []
         parts = describe_links(self), describe_failures(self), describe_timing(self), *limits
         return ", ".join(filter(None, parts))
 
@@ -351,6 +392,16 @@ def check_crashable_count(faults: Faults, servers: Sequence[NodeId]) -> None:
             f"crashable={faults.crashable}, but there are only {len(servers)} servers. Use a "
             "lower number."
         )
+
+
+def check_lasting_count(faults: Faults, servers: Sequence[NodeId]) -> None:
+    """Raise ScenarioError if a lasting fault would leave no majority, or affect no link."""
+    for name in faults.lasting:
+        if len(servers) < (needed := 2 if name == "steady-delays" else 3):
+            raise ScenarioError(
+                f"{name!r} in `lasting` needs at least {needed} servers, but the model has "
+                f"{len(servers)}. Add servers, or remove it."
+            )
 
 
 def check_link(faults: Faults, link: Network) -> None:

@@ -9,7 +9,12 @@ from typing import Any, TypeAlias
 from clusterlab.check.global_state import GlobalState
 from clusterlab.check.invariants import named
 from clusterlab.check.model.bounds import Bounds, check_bounds_against_faults
-from clusterlab.check.model.faults import Faults, check_crashable_count, check_link
+from clusterlab.check.model.faults import (
+    Faults,
+    check_crashable_count,
+    check_lasting_count,
+    check_link,
+)
 from clusterlab.check.properties import PredicateResult, Property, always, validate_properties
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.history import Invoke
@@ -168,6 +173,7 @@ def check_cluster(model: Model, servers: Sequence[Node], clients: Sequence[Node]
     for name in model.faults.crashable if isinstance(model.faults.crashable, Collection) else ():
         check_name(name, names)
     check_crashable_count(model.faults, names[: len(servers)])
+    check_lasting_count(model.faults, names[: len(servers)])
     is_restricted = model.faults.links != "fair-loss" or model.faults.delay_max_ms is not None
     if model.network is not None and is_restricted:
         switch = Switch(model.network)

@@ -1,18 +1,25 @@
 """The parts of invariants that the protocols with an elected leader have in common."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView, clock_of, read_field, with_clock
+from clusterlab.check.model.faults import Lasting
+from clusterlab.check.model.model import Model
 from clusterlab.check.properties import PredicateResult, TimedInvariant
 from clusterlab.check.step_notes import StepGhost
 from clusterlab.core.errors import NodeError
 from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Add, Put
 from clusterlab.fuzz.builtin_models.staging import scratch_copy
+from clusterlab.fuzz.builtin_models.workloads import ANSWERED
 
 LEADER = "leader"
+
+STEADY_TIMEOUT_MS = 150
+"""The shortest election timeout that is expected to outlast a round trip with steady delays."""
 
 ROUNDING_MS = 2
 """Clocks show whole milliseconds, so the very end of a lease isn't checked."""
@@ -28,6 +35,17 @@ def sole_leader(servers: Iterable[NodeView]) -> NodeView | str:
         if leaders
         else "there is no leader"
     )
+
+
+def surviving(model: Model, *lasting: Lasting) -> Model:
+    """Require progress under lasting faults, unless the model requires none or has no minority."""
+    servers: Sequence[Any] = model.servers()
+    if ANSWERED not in model.properties or len(servers) < 3:
+        return model
+    timeout_ms = servers[0].election_timeout_ms
+    if (min(timeout_ms) if isinstance(timeout_ms, Sequence) else timeout_ms) < STEADY_TIMEOUT_MS:
+        lasting = tuple(name for name in lasting if name != "steady-delays")
+    return replace(model, faults=replace(model.faults, lasting=lasting))
 
 
 def timed(

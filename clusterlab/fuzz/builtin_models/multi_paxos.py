@@ -22,6 +22,7 @@ from clusterlab.fuzz.builtin_models.leaders import (
     leaders_with_clocks,
     rivals,
     sole_leader,
+    surviving,
     timed,
 )
 from clusterlab.fuzz.builtin_models.paxos import with_flexible_quorums
@@ -166,6 +167,16 @@ def _with_clock_bound(model: Model) -> Model:
     return replace(model, faults=replace(model.faults, clock_ratio=server.clock_ratio))
 
 
+def _with_lasting_faults(model: Model) -> Model:
+    """Without leases, a replica that can't hear the leader keeps preempting it."""
+    server = model.servers()[0]
+    if not isinstance(server, MultiPaxos) or server.quorums is not None:
+        return model
+    if server.lease_ms is None:
+        return surviving(model, "steady-delays")
+    return surviving(model, "partial-partition", "steady-delays")
+
+
 @rule_for(MultiPaxos)
 def _slot_rule(server: MultiPaxos, model: Model) -> Iterator[Property]:
     if keeps_disks(model):
@@ -194,7 +205,7 @@ def _variants(target: FuzzTarget, node: type[Any], size: int | None) -> Iterator
     MultiPaxos,
     sizes=(None,),
     variants=_variants,
-    rules=(_with_clock_bound, _slot_rule),
+    rules=(_with_clock_bound, _with_lasting_faults, _slot_rule),
 )
 def multi_paxos_models(node: type[Any], size: int | None) -> Models:
     """One value is chosen per slot. Leases assume bounded clock drift."""

@@ -43,13 +43,21 @@ from clusterlab.core.history import AdminOperation
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Deliver, Node, NodeId, Start, restart, step
 from clusterlab.core.spec import Counter, KeyValue, Read, Register, Spec, Write
-from clusterlab.fuzz.builtin_models import FuzzTarget, Models, keeps_disks, rule_for, target
+from clusterlab.fuzz.builtin_models import (
+    FuzzTarget,
+    Models,
+    keeps_disks,
+    rule_for,
+    target,
+    with_properties,
+)
 from clusterlab.fuzz.builtin_models.leaders import (
     applies_once,
     has_applied_as_leader,
     leaders_with_clocks,
     rivals,
     sole_leader,
+    surviving,
     timed,
 )
 from clusterlab.fuzz.builtin_models.staging import replies, scratch_copy
@@ -70,6 +78,7 @@ from clusterlab.fuzz.builtin_models.workloads import (
 from clusterlab.protocols.client import Client, Request, RoundRobinClient
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.async_disk import AsyncDisk
+from clusterlab.protocols.raft.check_quorum import CheckQuorum
 from clusterlab.protocols.raft.configuration import Configurable
 from clusterlab.protocols.raft.disk_queue import DiskQueue
 from clusterlab.protocols.raft.leader_contact import CalledElection
@@ -80,7 +89,8 @@ from clusterlab.protocols.raft.membership import (
     Membership,
     RemoveServer,
 )
-from clusterlab.protocols.raft.messages import LEADER, RequestVote, VoteReply
+from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, RequestVote, VoteReply
+from clusterlab.protocols.raft.prevote import PreVote
 from clusterlab.protocols.raft.production import CompleteRaft, LeasedRaft, ProductionRaft
 from clusterlab.protocols.raft.reads import LeaseReads, ReadIndex
 from clusterlab.protocols.raft.sessions import SessionClient, Sessions
@@ -129,10 +139,35 @@ def CONVERGES(state: GlobalState) -> PredicateResult:
 @eventually("MembersConverge", within_ms=2 * CONVERGENCE_MS)
 def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
     """The current members agree on a leader and have committed the leader's whole log."""
-    leader = sole_leader(state.having("current_term", "config"))
+    servers = [node for node in state.having("current_term", "config") if node.id in state.up]
+    leader = sole_leader(servers)
     if isinstance(leader, str):
         return leader
-    return _all_follow(leader, (state[name] for name in leader.config.servers))
+    return _all_follow(leader, (state[name] for name in leader.config.servers if name in state.up))
+
+
+@eventually("MembershipChangeEnds", within_ms=2 * CONVERGENCE_MS)
+def MEMBERSHIP_CHANGE_ENDS(state: GlobalState) -> PredicateResult:
+    """Every membership change is completed or given up, so that the next one can begin."""
+    leader = sole_leader(node for node in state.having("proposed") if node.id in state.up)
+    if isinstance(leader, str):
+        return leader
+    if leader.config.old:
+        return f"the leader {leader.id} is still in a joint configuration"
+    reason = node_of(leader).validate_change(leader.config)
+    return reason is None or f"the leader {leader.id} would refuse any change, with {reason!r}"
+
+
+@eventually("ElectionsStop", within_ms=CONVERGENCE_MS, reads=("role", "current_term"), stays=True)
+def ELECTIONS_STOP(state: GlobalState) -> PredicateResult:
+    """Dissertation §9.6: with Pre-Vote, even a server that is cut off stops raising its term."""
+    for server in state.having("role", "current_term"):
+        if server.role == CANDIDATE:
+            return (
+                f"{server.id} is still starting elections, and has reached term "
+                f"{server.current_term}. Its term will depose any leader that it reaches"
+            )
+    return True
 
 
 PROPERTIES = (
@@ -355,10 +390,35 @@ def _with_own_quorums(model: Model) -> Model:
     return replace(model, properties=tuple(kept))
 
 
+def _with_lasting_faults(model: Model) -> Model:
+    """Require progress under the lasting faults that a class's extensions are meant for.
+
+    Without Pre-Vote, a server that hears the leader too late or never keeps deposing it. Without
+    CheckQuorum, a leader that has lost its majority keeps its followers from voting.
+    """
+    server = model.servers()[0]
+    if not isinstance(server, Raft) or server.members != names_of(model, Node):
+        return model
+    voters = (server.voters if isinstance(server, Configurable) else ()) or server.members
+    has_fixed_voters = voters == server.members and all(
+        isinstance(operation, TransferLeadership) for _, operation in model.invoke
+    )
+    if not (isinstance(server, PreVote) and isinstance(server, CheckQuorum) and has_fixed_voters):
+        return surviving(model, "steady-delays")
+    model = surviving(model, "partial-partition", "one-way-link", "slow-node", "steady-delays")
+    return with_properties(model, [ELECTIONS_STOP] if model.faults.lasting else [])
+
+
 @rule_for(LeadershipTransfer)
 def _transfer_rule(_: Raft, model: Model) -> Iterator[Property]:
     if ANSWERED in model.properties:  # a variant on a bad network requires no progress
         yield TRANSFER_SUCCEEDS
+
+
+@rule_for(Membership)
+def _membership_rule(_: Raft, model: Model) -> Iterator[Property]:
+    if MEMBERS_CONVERGE in model.properties:
+        yield MEMBERSHIP_CHANGE_ENDS
 
 
 @rule_for(Raft)
@@ -383,7 +443,14 @@ def _log_rule(server: Raft, model: Model) -> Iterator[Property]:
                 yield from (raft_membership.LEASE_IS_EXCLUSIVE, raft_membership.LEASE_IS_PROMISED)
 
 
-RAFT_RULES = (_with_clock_bound, _with_own_quorums, _transfer_rule, _log_rule)
+RAFT_RULES = (
+    _with_clock_bound,
+    _with_own_quorums,
+    _with_lasting_faults,
+    _transfer_rule,
+    _membership_rule,
+    _log_rule,
+)
 
 # --- variants ------------------------------------------------------------------------------------
 

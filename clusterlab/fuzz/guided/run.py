@@ -9,6 +9,7 @@ from collections.abc import Hashable, Iterable, Sized
 from random import Random
 from typing import Any
 
+from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import snapshot_replica
 from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
@@ -17,12 +18,14 @@ from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
 from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
 from clusterlab.fuzz.guided.observer import ObservedStep
 from clusterlab.fuzz.guided.partial_broadcasts import PartialBroadcasts
+from clusterlab.fuzz.guided.quiet_runs import QuietRun
 from clusterlab.fuzz.guided.seeds import (
     POSITIONS,
     branches_of,
     is_broadcast_seed,
     is_delay_seed,
     is_restart_seed,
+    quiet_case,
     root_of,
     situation_case,
 )
@@ -37,15 +40,18 @@ SLOW_LINK_MS = (5.0, 60.0)
 class GuidedRun:
     """Starts the plans for a negative seed, and records what the run reaches."""
 
-    def __init__(self, adversary: Adversary, seed: int, fault_phase_ms: float) -> None:
+    def __init__(self, adversary: Adversary, seed: int, model: Model) -> None:
         self.adversary = adversary
         self.reached: dict[Hashable, int] = {}
         """Each abstract state and handler path, with the position at which it first occurred."""
-        self._position_ms = fault_phase_ms / POSITIONS
+        self._position_ms = model.faults.fault_phase_ms / POSITIONS
         self._seed = seed
         self._random = Random(f"guided {root_of(seed)}")
-        adversary.on_step = self._record
         self.situations: Situations | None = None
+        if (case := quiet_case(seed)) is not None:
+            adversary.start(QuietRun(adversary, self._random, case, model).plan())
+            return
+        adversary.on_step = self._record
         if (case := situation_case(seed)) is not None:
             self.situations = Situations(adversary, self._random, case)
             adversary.start(self.situations.plan())

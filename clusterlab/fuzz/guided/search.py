@@ -9,6 +9,7 @@ event-triggered faults, because each kind of run finds bugs that the others miss
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import partial
 from itertools import count
 from random import Random
 
@@ -22,8 +23,11 @@ from clusterlab.fuzz.guided.seeds import (
     branched,
     branches_of,
     broadcast_seed,
+    chain_seed,
     crash_seed,
     delay_seed,
+    lasting_seed,
+    quiet_seed,
     restart_seed,
     situation_seed,
 )
@@ -159,8 +163,93 @@ def crash_seeds(
 ) -> Iterator[int]:
     """Yield the seeds of runs with crashes in steps. The limits are those of `GuidedSeeds`."""
     first_root = Random(f"crashes {first_seed}").randrange(BRANCH_BASE)
-    seeds = map(crash_seed, count(first_root))
-    return _suitable_seeds(seeds, models, may_crash_in_steps, _run_numbers(runs, seconds))
+    seeds, chains = map(crash_seed, count(first_root)), map(chain_seed, count(first_root))
+    return _taking_turns(
+        _run_numbers(runs, seconds),
+        _suitable_seeds(seeds, models, may_crash_in_steps, count()),
+        _suitable_seeds(chains, models, _may_crash_in_chain, count()),
+    )
+
+
+def _may_crash_in_chain(model: Model) -> bool:
+    """Whether a model allows two crashes, and its algorithm runs once instead of for clients."""
+    if not may_crash_in_steps(model):
+        return False
+    runner = runner_for(model)
+    servers, clients = runner.cluster(0)
+    crashable = runner.crashable_nodes(0, [server.id for server in servers])
+    return not clients and len(servers) > 3 and len(crashable) > 1
+
+
+def may_stall(model: Model) -> bool:
+    """Whether a model requires progress, and allows a quiet run or a lasting fault."""
+    return _may_stall_quietly(model) or _has_lasting_faults(model)
+
+
+def _requires_progress(model: Model) -> bool:
+    is_plain = not (isinstance(model, CustomRunModel) or runs_programs(model))
+    return is_plain and any(prop.kind == "eventually" for prop in model.properties)
+
+
+def _may_stall_quietly(model: Model) -> bool:
+    has_faults = model.faults.loses_messages or model.faults.allows(Restart)
+    return has_faults and _requires_progress(model) and len(model.cluster(0)[0]) > 1
+
+
+def _has_lasting_faults(model: Model) -> bool:
+    return bool(model.faults.lasting) and _requires_progress(model)
+
+
+def progress_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield the seeds of quiet runs and of lasting faults. The limits are `GuidedSeeds`'s."""
+    quiet, lasting = _quiet_seeds(models, first_seed), _lasting_seeds(models, first_seed)
+    has_several = any(len(model.faults.lasting) > 1 for model in models)
+    turns = (quiet, lasting, quiet) if has_several else (quiet, quiet, quiet, lasting, *[quiet] * 4)
+    return _taking_turns(_run_numbers(runs, seconds), *turns)
+
+
+def _quiet_seeds(models: Sequence[Model], first_seed: int) -> Iterator[int]:
+    random = Random(f"quiet {first_seed}")
+    suitable = [index for index, model in enumerate(models) if _may_stall_quietly(model)]
+    for case in count() if suitable else ():
+        yield _seed_for(
+            random.choice(suitable), len(models), partial(quiet_seed, case=case), random
+        )
+
+
+def _lasting_seeds(models: Sequence[Model], first_seed: int) -> Iterator[int]:
+    """Start with the model that claims most and is largest, since it has the most ways to split."""
+    random = Random(f"lasting {first_seed}")
+    claims = {
+        index: (len(model.faults.lasting), len(model.servers()))
+        for index, model in enumerate(models)
+        if _has_lasting_faults(model)
+    }
+    for case in count() if claims else ():
+        index = max(claims, key=claims.__getitem__)
+        if case >= 2 * claims[index][0]:
+            index = random.choice(list(claims))
+        yield _seed_for(index, len(models), partial(lasting_seed, case=case), random)
+
+
+def _seed_for(index: int, model_count: int, seed_of: Callable[[int], int], random: Random) -> int:
+    """Return a seed with a random root that selects the model at `index`."""
+    seeds = map(seed_of, count(random.randrange(BRANCH_BASE)))
+    return next(seed for seed in seeds if seed % model_count == index)
+
+
+def _taking_turns(run_numbers: Iterator[int], *sources: Iterator[int]) -> Iterator[int]:
+    """For each run, yield a seed from the next source. Each source is either empty or endless."""
+    turns = deque(sources)
+    for _ in run_numbers:
+        while turns and (seed := next(turns[0], None)) is None:
+            turns.popleft()
+        if not turns or seed is None:
+            return
+        turns.rotate(-1)
+        yield seed
 
 
 def _suitable_seeds(

@@ -5,11 +5,19 @@ root run and all branches, so the seed alone reproduces the run, as any other se
 the right, the first six digits are the root. Each further group of six digits is a branch: three
 digits for its position in the fault phase, in thousandths, and three for its variant.
 
-No branch starts at the last two positions. The last one marks a **situation seed** instead, whose
-run follows `situations.py`, and whose variant selects the fault. The other marks a **broadcast
-seed** (variant 0), whose run follows `partial_broadcasts.py`, a **restart seed** (variant 1), whose
-run follows `stale_replies.py`, a **crash seed** (variant 2), whose run follows `step_crashes.py`,
-or a **delay seed** (variant 3), whose run follows `uneven_delays.py`.
+No branch starts at the last four positions. They mark runs that follow a plan of their own:
+
+| kind of seed | position | variant | plan |
+|---|---|---|---|
+| situation | 999 | the case | `situations.py` |
+| broadcast | 998 | 0 | `partial_broadcasts.py` |
+| restart | 998 | 1 | `stale_replies.py` |
+| crash | 998 | 2 | `step_crashes.py` |
+| delay | 998 | 3 | `uneven_delays.py` |
+| chain | 998 | 4 | `step_crashes.py` |
+| loop | 998 | 9 | `check/loops/walks.py` |
+| quiet | 997 | the case | `quiet_runs.py` |
+| lasting | 996 | the case | `lasting_faults.py` |
 
 >>> seed = branched(-17, Branch(position=400, variant=2))
 >>> seed, root_of(seed), branches_of(seed)
@@ -50,9 +58,33 @@ def situation_seed(root: int, case: int) -> int:
 
 def situation_case(seed: int) -> int | None:
     """Return the case of a situation seed, or None for any other seed."""
+    return _variant_at(POSITIONS - 1, seed)
+
+
+def quiet_seed(root: int, case: int) -> int:
+    """Return the seed of a run that injects the fault `case`, and then leaves the cluster alone."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 3, case % VARIANTS))
+
+
+def quiet_case(seed: int) -> int | None:
+    """Return the case of a quiet seed, or None for any other seed."""
+    return _variant_at(POSITIONS - 3, seed)
+
+
+def lasting_seed(root: int, case: int) -> int:
+    """Return the seed of a run in which the fault `case` never ends."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 4, case % VARIANTS))
+
+
+def lasting_case(seed: int) -> int | None:
+    """Return the case of a lasting seed, or None for any other seed."""
+    return _variant_at(POSITIONS - 4, seed)
+
+
+def _variant_at(position: int, seed: int) -> int | None:
     match branches_of(seed):
-        case [Branch(position, variant)] if position == POSITIONS - 1:
-            return variant
+        case [branch] if branch.position == position:
+            return branch.variant
     return None
 
 
@@ -84,6 +116,16 @@ def crash_seed(root: int) -> int:
 def is_crash_seed(seed: int) -> bool:
     """Whether `crash_seed` can return this seed."""
     return branches_of(seed) == [Branch(POSITIONS - 2, 2)]
+
+
+def chain_seed(root: int) -> int:
+    """Return the seed of a run in which each server that crashes has heard from the last."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 4))
+
+
+def is_chain_seed(seed: int) -> bool:
+    """Whether `chain_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 4)]
 
 
 def delay_seed(root: int) -> int:

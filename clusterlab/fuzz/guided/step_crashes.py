@@ -5,12 +5,17 @@ plan rehearses the run, picks one of its steps, and crashes the server partway t
 most often in the middle of a broadcast. It then rehearses again to place the next crash, since some
 algorithms fail only after a chain of them. There are no other faults, but on reliable links a crash
 often loses some or all of the messages that the server still has in flight.
+
+A **chain** of crashes is the worst case of the lower bound on rounds for consensus. A server tells
+one peer and crashes, that peer passes the news on to one more and crashes, and so on.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
+from math import inf
 from random import Random
+from typing import NamedTuple
 
 from clusterlab.core.faults import DropMessage, Kill, Restart, Schedule
 from clusterlab.core.node import NodeId
@@ -18,6 +23,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.sim.recording import STEPS
 
 CRASH_COUNTS = (1, 1, 2, 3)
+CHAIN_LENGTHS = (2, 3, 3)
 SEND_WEIGHTS = (1, 2, 6)
 """How often a kind of step is picked if it sends no message, one message, or several."""
 LOSS_RATES = (0.0, 0.5, 1.0, 1.0)
@@ -41,6 +47,15 @@ class _Step:
     effects: int = 0
     sends: dict[int, int] = field(default_factory=dict)
     """For each message's sequence number, how many effects come before it."""
+
+
+class _Broadcast(NamedTuple):
+    """The messages of one class that a step sends to running nodes."""
+
+    step: _Step
+    kind: str
+    receivers: dict[int, NodeId]
+    """The receiver of each message, by its sequence number."""
 
 
 def plan_step_crashes(
@@ -72,6 +87,62 @@ def plan_step_crashes(
         spared.remove(step.node)
         earliest_ms = step.before_ms
     return schedule
+
+
+def plan_crash_chain(
+    rehearse: Callable[[Schedule], Trace], random: Random, crashable: Collection[NodeId]
+) -> Schedule:
+    """Return the schedule of a run with a chain seed, whose crashes must lose no messages."""
+    schedule: Schedule = []
+    down: set[NodeId] = set()
+    senders, told = set(crashable), None
+    for _ in range(min(random.choice(CHAIN_LENGTHS), len(senders))):
+        trace = rehearse(schedule)
+        heard_ms = 0.0 if told is None else _arrival_ms(trace, told)
+        broadcasts = list(_broadcasts(trace, down))
+        counts = Counter(broadcast.kind for broadcast in broadcasts)
+        candidates = [b for b in broadcasts if b.step.node in senders and b.step.at_ms >= heard_ms]
+        if not candidates:
+            break
+        # The rarer a class of messages, the likelier it is to carry news. Heartbeats carry none.
+        kinds = list(dict.fromkeys(broadcast.kind for broadcast in candidates))
+        (kind,) = random.choices(kinds, [1 / counts[kind] for kind in kinds])
+        candidates = [broadcast for broadcast in candidates if broadcast.kind == kind]
+        if told is None:
+            first_ms = candidates[int(len(candidates) * random.random() ** 3)].step.at_ms
+            candidates = [random.choice([b for b in candidates if b.step.at_ms == first_ms])]
+        step, _, receivers = candidates[0]
+        down.add(step.node)
+        seq = next((seq for seq, name in receivers.items() if name in crashable), min(receivers))
+        if step.kind == "start":
+            schedule += [(0.0, Kill(step.node))]
+            schedule += [(0.0, DropMessage(other)) for other in step.sends if other != seq]
+        else:  # it sends in order, so it can't skip a receiver
+            seq = min(receivers)
+            schedule += [(step.before_ms, Kill(step.node, step.sends[seq] + 1))]
+        senders, told = {receivers[seq]}.intersection(crashable), (step.node, receivers[seq], kind)
+    return schedule
+
+
+def _broadcasts(trace: Trace, down: Collection[NodeId]) -> Iterator[_Broadcast]:
+    """Yield the broadcasts that a crash can interrupt, in their order."""
+    for step in _steps(trace):
+        by_kind: defaultdict[str, dict[int, NodeId]] = defaultdict(dict)
+        for seq in step.sends if step.before_ms <= step.at_ms else ():
+            sent = dict(trace[seq].data)
+            if sent["dst"] not in (step.node, *down):
+                by_kind[type(sent["msg"]).__name__][seq] = sent["dst"]
+        yield from (_Broadcast(step, *item) for item in by_kind.items() if len(item[1]) > 1)
+
+
+def _arrival_ms(trace: Trace, message: tuple[NodeId, NodeId, str]) -> float:
+    """Return when the last message with this sender, receiver and class arrived, if one did."""
+    times = (
+        event.at_ms
+        for event in trace.of("deliver")
+        if (event.data["src"], event.node, type(event.data["msg"]).__name__) == message
+    )
+    return max(times, default=inf)
 
 
 def _steps(trace: Trace) -> list[_Step]:
