@@ -193,9 +193,10 @@ class Stall:
         receivers = (data["dst"] for data in step.sends)
         return self.stuck in (None, step.node, step.src) or self.stuck in receivers
 
-    def _place(self, step: RecordedStep) -> tuple[bool, bool]:
-        """Whether a step is the stuck node's, and whether it handles a message of that node."""
-        return step.node == self.stuck, self.stuck is not None and step.src == self.stuck
+    def _input_kind(self, step: RecordedStep) -> tuple[Any, ...]:
+        """Summarize a step's input, and whether it reaches the stuck node or comes from it."""
+        is_from_stuck = self.stuck is not None and step.src == self.stuck
+        return behavior(step)[1:3], step.node == self.stuck, is_from_stuck
 
     def _kind(self, step: RecordedStep) -> tuple[Any, ...]:
         """Like `behavior`, but tell the stuck node from the others."""
@@ -289,26 +290,41 @@ class Stall:
 
     @cached_property
     def way_in(self) -> list[RecordedStep]:
-        """The step of the turn, and the last steps before the loop that concern the stuck node."""
-        looping = {(self._place(step), behavior(step)[1:3]) for step in self.repeating}
-        end = self.trace.meta.get("loop_from", self.loop[0].event.seq if self.loop else None)
-        before = [step for step in self.steps if step.number and step.event.seq < (end or inf)]
-        turning = [step for step in before if step is self.turning_step]
-        for step in turning[:1] if self.turn is not None and self.turn.kind == "drop" else ():
-            is_reply = step.message is not None and step.src == self.stuck
-            turning += [step.origin] if is_reply and step.origin and step.origin.number else []
-        after = [s for s in before if self.turn is None or s.event.seq > self.turn.seq]
-        restarts = [s for s in after if s.event.kind == "restart"]
-        crashed = self.turn.node if self.turn is not None and self.turns_at_crash else None
-        restarts = [step for step in restarts if step.node == crashed][:1]
+        """The steps of the turn, and the last ones before the loop that concern the stuck node."""
+        end = self.trace.meta.get("loop_from", self.loop[0].event.seq if self.loop else inf)
+        before = [step for step in self.steps if step.number and step.event.seq < end]
+        main = self._around_turn(before)
+        start = -1 if self.turn is None else self.turn.seq
+        later = [s for s in before if s.event.seq > start and s.input and s not in main]
+        count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(main)
+        return sorted([*main, *self._unusual(later)[:count]], key=lambda step: step.number)
+
+    def _around_turn(self, steps: Sequence[RecordedStep]) -> list[RecordedStep]:
+        """Return the turning step, with the request that it answers or the restart after it."""
+        turn, step = self.turn, self.turning_step
+        if turn is None:  # the stuck node's last progress is the best that is known
+            return [s for s in steps if s.node == self.stuck and s.changed][-1:]
+        if step is None or step not in steps:
+            return []
+        if self.turns_at_crash:
+            restarts = (s for s in steps if s.event.kind == "restart" and s.origin is step)
+            return [step, *restarts]
+        is_reply = turn.kind == "drop" and step.message is not None and step.src == self.stuck
+        return [step, *(s for s in steps if is_reply and s is step.origin)]
+
+    def _unusual(self, steps: Sequence[RecordedStep]) -> list[RecordedStep]:
+        """Return the last step for each input that the loop lacks, the stuck node's first."""
+        looping = set(map(self._input_kind, self.repeating))
         waited_for = self._partners if self.is_deadlock else ()
-        others = [s for s in after if self.concerns(s) or s.node in waited_for]
-        others = [s for s in others if (self._place(s), behavior(s)[1:3]) not in looping]
-        count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(turning) - len(restarts)
-        others = [step for step in others if step.input is not None and step not in restarts]
-        others = self._first_of_kinds(reversed(others))
-        others = sorted(others, key=lambda step: not self.concerns(step))[:count]
-        return sorted([*turning, *restarts, *others], key=lambda step: step.number)
+        bystanders = set() if self.stuck in self.clients else self.clients
+        found = self._first_of_kinds(
+            step
+            for step in reversed(steps)
+            if self.concerns(step) or step.node in waited_for
+            if self._input_kind(step) not in looping
+            if bystanders.isdisjoint((step.node, step.src))
+        )
+        return sorted(found, key=lambda step: not self.concerns(step))
 
     def samples(self) -> list[RecordedStep]:
         """Return a few steps of each kind. Those that are closest to the stuck node come first."""
