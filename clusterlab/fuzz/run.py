@@ -489,7 +489,10 @@ class _Run:
         adversary = Adversary(
             world, lambda fault: self._inject(world, fitted_to_links(fault, faults)), limits
         )
-        self.guided = GuidedRun(adversary, self.seed, self.model)
+        self.guided = GuidedRun(adversary, self.seed, self.model, self._conditions_reached)
+
+    def _conditions_reached(self) -> int:
+        return len(self.monitor.reached) if self.monitor is not None else 0
 
     def _fault_phase(self, world: World, until_ms: float) -> None:
         """Inject the faults and submit the operations at their scheduled times."""
@@ -539,8 +542,8 @@ class _Run:
         """Choose when to submit the model's operations."""
         phase_ms, operations = self.faults.fault_phase_ms, self.model.invoke
         if self._spares_operations():
-            count = min(operation_count(quiet_case(self.seed), random), len(operations))
-            chosen = random.sample(operations, count)
+            count = operation_count(self.model, quiet_case(self.seed), random)
+            chosen = random.choices(operations, k=count) if count else []
             return [(random.uniform(0.2, 0.8) * phase_ms, pair) for pair in chosen]
         last = random.uniform(0, phase_ms)  # so some runs get a burst
         if is_delay_seed(self.seed):  # operations that overlap have more messages to reorder

@@ -171,6 +171,21 @@ def test_a_stall_is_found_and_its_schedule_repeats_it(bug, violated):
     assert again.violations == run.violations
 
 
+class LeavesChangeUnfinished(ProductionRaft):
+    """A new leader doesn't go on from the joint configuration that it has inherited."""
+
+    def continue_change(self):
+        if self.proposed is not None or not self.config.old:
+            super().continue_change()
+
+
+@pytest.mark.long
+def test_a_membership_change_that_never_ends_is_found():
+    models = find_models(f"{__name__}:LeavesChangeUnfinished", variants=True)
+    report = fuzz_model(models, progress_seeds(models, 30, 0, first_seed=1), until_violation=True)
+    assert report.property == "MembershipChangeEnds"
+
+
 def test_debug_names_the_fault_that_lasts(command):
     seed = str(lasting_seed(1, 0))
     output = " ".join(command("debug", f"{__name__}:CUT_OFF", "--seed", seed, code=FAILED).split())

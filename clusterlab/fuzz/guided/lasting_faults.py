@@ -61,7 +61,7 @@ class LastingCase:
         self._shape = SHAPES[turn % len(SHAPES)]
         share = random.uniform(0.15, 0.5)
         if self._shape == STRAY_FOLLOWER:
-            share = 1  # with the clients done, its log stays as good as any, so it could be elected
+            share = 0.9  # with the clients done, its log stays good enough for it to be elected
         elif self._shape == ANY_SHAPE and random.random() < 0.5:
             share = 0  # some algorithms finish in a few milliseconds
         self.start_ms = share * faults.fault_phase_ms

@@ -34,6 +34,7 @@ CASES = (
     ("last request", "crash sender"),
     ("catch-up", "restart receiver"),
     ("deposed leader", "none"),
+    ("milestones", "none"),
     ("operation", "crash sender"),
     ("election", "lose each"),
     ("catch-up", "outage"),
@@ -42,6 +43,7 @@ CASES = (
     ("catch-up", "repeat each"),
     ("operation", "lose each"),
     ("election", "none"),
+    ("milestones", "none"),
     ("catch-up", "crash sender"),
     ("last request", "outage"),
     ("deposed leader", "lose each"),
@@ -57,20 +59,36 @@ FIRST_CASES = 4
 """Even a short search tries these, so they take the likeliest form: one hit, at the first step."""
 
 
-def operation_count(case: int | None, random: Random) -> int:
-    """Return how many of a model's optional operations a run submits. Each may repair a stall."""
-    if case is None or CASES[case % len(CASES)][0] != "operation":
+def operation_count(model: Model, case: int | None, random: Random) -> int:
+    """Return how many of a model's optional operations a run submits. Each may repair a stall.
+
+    Operations of several kinds, such as membership changes, also matter in combination.
+    """
+    if case is None or not model.invoke:
+        return 0
+    is_aimed_at = CASES[case % len(CASES)][0] in ("operation", "milestones")
+    if len({type(operation) for _, operation in model.invoke}) > 1:
+        return random.choice((6, 12, 18) if is_aimed_at else (0, 2, 6))
+    if not is_aimed_at:
         return 0
     return 1 if case < FIRST_CASES else random.choice((1, 2, 4))
 
 
 class QuietRun:
-    """The plan of a run with a quiet seed."""
+    """The plan of a run with a quiet seed. `reached` counts the `sometimes` properties met."""
 
-    def __init__(self, adversary: Adversary, random: Random, case: int, model: Model) -> None:
+    def __init__(
+        self,
+        adversary: Adversary,
+        random: Random,
+        case: int,
+        model: Model,
+        reached: Callable[[], int],
+    ) -> None:
         self._adversary, self._random, self._sim = adversary, random, adversary.sim
         self._episode, self._fault = CASES[case % len(CASES)]
         self._latest_ms = LATEST_SHARE * model.faults.fault_phase_ms
+        self._reached = reached
         self._has_operations = bool(model.invoke)
         self._depth = 1 if case < FIRST_CASES else random.choice((1, 1, 2, 3))
         """Which of the episode's steps the fault hits."""
@@ -88,6 +106,7 @@ class QuietRun:
             "deposed leader": self._deposed_leader,
             "election": self._election,
             "last request": self._last_request,
+            "milestones": self._milestones,
             "operation": self._operation,
             "power cut": self._power_cut,
         }
@@ -205,6 +224,24 @@ class QuietRun:
         if self._fault == "lose each" and self._trigger is not None:
             for message in self._trigger.sent:
                 self._adversary.drop(message)
+
+    def _milestones(self) -> Plan:
+        """Replace the leader whenever a condition such as "joint consensus" first holds."""
+        yield from self._operations(self._random.randint(4, 8))
+        while True:
+            yield self._next_milestone()
+            leader = self._leader()
+            yield Wait(self._random.choice((0, 20)))  # its last messages may or may not arrive
+            self._adversary.block_only(links_between([leader], self._sim.servers))
+            self._adversary.start(self._reconnect())
+
+    def _next_milestone(self) -> Wait:
+        before = self._reached()
+        return Wait(test=lambda _: self._reached() > before)
+
+    def _reconnect(self) -> Plan:
+        yield Wait(ELECTION_WAIT_MS, lambda step: step.wins_election)
+        self._adversary.block_only(())
 
     def _power_cut(self) -> Plan:
         """Restart all servers at once, so that only their disks know what was agreed."""

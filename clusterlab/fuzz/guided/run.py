@@ -5,7 +5,7 @@ and commit point are ahead. Two runs with different terms and commands can there
 abstract state, and a state that few runs reach is worth exploring further.
 """
 
-from collections.abc import Hashable, Iterable, Sized
+from collections.abc import Callable, Hashable, Iterable, Sized
 from random import Random
 from typing import Any
 
@@ -40,7 +40,9 @@ SLOW_LINK_MS = (5.0, 60.0)
 class GuidedRun:
     """Starts the plans for a negative seed, and records what the run reaches."""
 
-    def __init__(self, adversary: Adversary, seed: int, model: Model) -> None:
+    def __init__(
+        self, adversary: Adversary, seed: int, model: Model, reached: Callable[[], int]
+    ) -> None:
         self.adversary = adversary
         self.reached: dict[Hashable, int] = {}
         """Each abstract state and handler path, with the position at which it first occurred."""
@@ -49,7 +51,7 @@ class GuidedRun:
         self._random = Random(f"guided {root_of(seed)}")
         self.situations: Situations | None = None
         if (case := quiet_case(seed)) is not None:
-            adversary.start(QuietRun(adversary, self._random, case, model).plan())
+            adversary.start(QuietRun(adversary, self._random, case, model, reached).plan())
             return
         adversary.on_step = self._record
         if (case := situation_case(seed)) is not None:
