@@ -95,10 +95,11 @@ def plan_crash_chain(
     """Return the schedule of a run with a chain seed, whose crashes must lose no messages."""
     schedule: Schedule = []
     down: set[NodeId] = set()
-    senders, told = set(crashable), None
+    senders = set(crashable)
+    news: tuple[NodeId, NodeId, str] | None = None  # the last victim's last message
     for _ in range(min(random.choice(CHAIN_LENGTHS), len(senders))):
         trace = rehearse(schedule)
-        heard_ms = 0.0 if told is None else _arrival_ms(trace, told)
+        heard_ms = 0.0 if news is None else _arrival_ms(trace, news)
         broadcasts = list(_broadcasts(trace, down))
         counts = Counter(broadcast.kind for broadcast in broadcasts)
         candidates = [b for b in broadcasts if b.step.node in senders and b.step.at_ms >= heard_ms]
@@ -108,19 +109,19 @@ def plan_crash_chain(
         kinds = list(dict.fromkeys(broadcast.kind for broadcast in candidates))
         (kind,) = random.choices(kinds, [1 / counts[kind] for kind in kinds])
         candidates = [broadcast for broadcast in candidates if broadcast.kind == kind]
-        if told is None:
+        if news is None:
             first_ms = candidates[int(len(candidates) * random.random() ** 3)].step.at_ms
             candidates = [random.choice([b for b in candidates if b.step.at_ms == first_ms])]
         step, _, receivers = candidates[0]
         down.add(step.node)
-        seq = next((seq for seq, name in receivers.items() if name in crashable), min(receivers))
-        if step.kind == "start":
+        seq = min(receivers)  # a step sends in order, so a crash can't skip a receiver
+        if step.kind == "start":  # but these messages are taken back, in any order
+            seq = next((seq for seq, name in receivers.items() if name in crashable), seq)
             schedule += [(0.0, Kill(step.node))]
             schedule += [(0.0, DropMessage(other)) for other in step.sends if other != seq]
-        else:  # it sends in order, so it can't skip a receiver
-            seq = min(receivers)
+        else:
             schedule += [(step.before_ms, Kill(step.node, step.sends[seq] + 1))]
-        senders, told = {receivers[seq]}.intersection(crashable), (step.node, receivers[seq], kind)
+        senders, news = {receivers[seq]}.intersection(crashable), (step.node, receivers[seq], kind)
     return schedule
 
 
