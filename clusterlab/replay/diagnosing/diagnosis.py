@@ -40,8 +40,6 @@ BODY_LINES = 42
 """The lines between a report's first sentence and its closing command."""
 CODE_LINES, OUTLINE_LINES_MIN = 29, 8
 STATE_LINES_MAX, FAULTS_MAX = 6, 4
-STALL_CODE_LINES = 26
-"""A stall's code gets at least this many lines, even if its report then needs a larger screen."""
 NO_SUSPECT = (
     "The run doesn't show which step is wrong, so there is no suspect. These are the facts."
 )
@@ -244,8 +242,8 @@ def diagnose_stall(
         *story.lines(),
         state,
         *(line for lines in states for line in lines),
-        *stall.expired_timers(),
     ]
+    facts += stall.expired_timers() if len(facts) < BODY_LINES / 3 else []
     whole = [
         *faults,
         *broadcasts,
@@ -264,7 +262,7 @@ def diagnose_stall(
         *(c for c in clues if c.is_wrong),
         *stall.clues(),
     ]
-    suspect, code = _code(clues, max(STALL_CODE_LINES, BODY_LINES - len(facts) - 3))
+    suspect, code = _code(clues, BODY_LINES - len(facts) - 3)
     short, full = (
         _diagnosis(summary, trace, steps, suspect, code, (f, []), whole) for f in (facts, whole)
     )

@@ -166,18 +166,21 @@ class StallStory:
         return self._step_line(next(s for s in self._stall.steps if s.event.seq == event.seq))
 
     def _step_line(self, step: RecordedStep) -> _Line:
-        text = describe_input(step.event, MESSAGE_MAX, exact=True)
+        """Describe a step. Its message is shortened if that lets it fit on a report's line."""
+        effects = ""
         if step.input is not None:
             joint = ", which" if step.event.kind == "fire" else ". It"
-            text += f"{joint} {join_with_and(list(self._effects(step)))}"
-        return _Line(step.event.seq, step.node, step.number or None, f"{text}.")
+            effects = f"{joint} {join_with_and(list(self._effects(step)))}"
+        room = WIDTH - len(effects) - len(f"00000. {step.node} receives  from {step.src}.")
+        text = describe_input(step.event, max(MESSAGE_MAX // 2, room), exact=True)
+        return _Line(step.event.seq, step.node, step.number or None, f"{text}{effects}.")
 
     def _effects(self, step: RecordedStep) -> Iterator[str]:
         """Describe what a step does. Of another node's messages, only the stuck node's matter."""
         stuck = self._stall.stuck
         is_restart = step.event.kind == "restart"
         if not is_restart and stuck in (None, step.node, step.src):
-            yield from (truncate(change, MESSAGE_MAX // 2) for change in brief_changes(step)[:2])
+            yield from (truncate(change, MESSAGE_MAX // 2) for change in brief_changes(step)[:1])
         receivers: dict[str, list[NodeId]] = defaultdict(list)
         is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
         for data in step.sends:

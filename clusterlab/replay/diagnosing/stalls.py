@@ -35,6 +35,8 @@ REPEATS_MIN = 2
 VALUE_MAX = 50
 LOOP_STEPS_MAX, WAY_IN_STEPS_MAX = 5, 3
 """How many steps a story has from the loop, and from the time before it."""
+CLUSTER_LOOP_STEPS_MAX = 3
+"""The same for a loop in which all nodes are stuck, whose states take more room."""
 FOUND_LOOP_STEPS_MAX = 12
 """How many steps a story has from a loop that a search has found."""
 FEW_FAULTS = 3
@@ -259,7 +261,7 @@ class Stall:
         kinds = {self._kind(step): step for step in own}
         ranked = sorted(kinds.values(), key=lambda s: order.get(behavior(s), len(order)))
         ranked.sort(key=lambda step: self.stuck not in (step.node, step.src))
-        if not (main := ranked[:LOOP_STEPS_MAX]):
+        if not (main := ranked[: CLUSTER_LOOP_STEPS_MAX if self.stuck is None else LOOP_STEPS_MAX]):
             return []
         wanted, start = {*map(self._kind, main)}, min(main, key=lambda step: step.number)
         unseen = wanted - {self._kind(start)}
@@ -296,6 +298,8 @@ class Stall:
         main = self._around_turn(before)
         start = -1 if self.turn is None else self.turn.seq
         later = [s for s in before if s.event.seq > start and s.input and s not in main]
+        if self.loop and self.stuck is None:
+            return main  # nothing singles out any other step
         count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(main)
         return sorted([*main, *self._unusual(later)[:count]], key=lambda step: step.number)
 
