@@ -1,5 +1,6 @@
 """`deep_search`, which looks for a bug with guided fuzzing and then with the model checker."""
 
+import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TypeAlias
@@ -28,7 +29,7 @@ from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import TASKS_PER_WORKER
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
-from clusterlab.fuzz.run import SeedResult
+from clusterlab.fuzz.run import SeedResult, SeedRun
 
 DEFAULT_RUNS = 200
 STATES_PER_RUN = 300
@@ -153,10 +154,7 @@ def deep_search(
             check_determinism=False,
         )
         if more.violations:
-            for result in results:
-                builder.add(result)
-            report = builder.report(report.seconds + more.seconds, report.determinism_problems)
-            report.run = more.run
+            report = _with_failure(report, builder, results, more.run, more.seconds)
             return []
         passed.extend(results)
         report.untested = more.untested
@@ -164,27 +162,24 @@ def deep_search(
         report.interrupted, report.not_covered = more.interrupted, builder.not_covered(passed)
         return results
 
-    def is_over() -> bool:
-        return report.violation is not None or report.interrupted
-
-    if not is_over():
+    if not _is_over(report):
         situations = run_more(situation_seeds, situations_share)
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
-    if progress_share and not is_over():
+    if progress_share and not _is_over(report):
         report.progress_runs = len(run_more(progress_seeds, progress_share))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
-    unexplored = _check_models(report, given, rare) if checks_first and not is_over() else ()
-    if broadcasts_share and not is_over():
+    unexplored = _check_models(report, given, rare) if checks_first and not _is_over(report) else ()
+    if broadcasts_share and not _is_over(report):
         report.broadcast_runs = len(run_more(broadcast_seeds, broadcasts_share))
-    if restarts_share and not is_over():
+    if restarts_share and not _is_over(report):
         report.restart_runs = len(run_more(restart_seeds, restarts_share))
-    if crashes_share and not is_over():
+    if crashes_share and not _is_over(report):
         report.crash_runs = len(run_more(crash_seeds, crashes_share))
-    if model_check and not checks_first and not is_over():
+    if model_check and not checks_first and not _is_over(report):
         unexplored = _check_models(report, given, rare)
-    if not is_over():
+    if not _is_over(report):
         report = _with_loop_search(report, builder, runs, loops_s, first_seed)
     if report.violation is None:
         report.not_covered += unexplored
@@ -195,6 +190,7 @@ def _with_loop_search(
     report: FuzzReport, builder: ReportBuilder, runs: int | None, seconds: float, first_seed: int
 ) -> FuzzReport:
     """Look for endless runs, and return the report with the outcome."""
+    start_s = time.perf_counter()
     try:
         passed, endless = search_loops(report.fuzzed, runs, seconds, first_seed)
     except KeyboardInterrupt:
@@ -203,10 +199,26 @@ def _with_loop_search(
     if endless is None:
         report.evidence += (Evidence("fair loop", "sampled", passed, "run"),)
         return report
-    builder.add(endless)
-    report = builder.report(report.seconds, report.determinism_problems)
-    report.run = endless
+    return _with_failure(report, builder, [endless], endless, time.perf_counter() - start_s)
+
+
+def _with_failure(
+    report: FuzzReport,
+    builder: ReportBuilder,
+    results: Sequence[SeedResult],
+    failure: SeedRun | None,
+    seconds: float,
+) -> FuzzReport:
+    """Return a report on the first phase and on the results of a later phase that failed."""
+    for result in results:
+        builder.add(result)
+    report = builder.report(report.seconds + seconds, report.determinism_problems)
+    report.run = failure
     return report
+
+
+def _is_over(report: FuzzReport) -> bool:
+    return report.violation is not None or report.interrupted
 
 
 def _is_slow_to_explore(model: Model) -> bool:

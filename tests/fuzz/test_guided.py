@@ -225,7 +225,7 @@ def test_reading_the_clock_is_no_violation_in_a_synchronous_model():
 
 
 def test_a_huge_choice_does_not_stall_the_model_checker(monkeypatch):
-    monkeypatch.setattr("clusterlab.fuzz.model_checking.HANDLER_CALL_LIMIT_MIN", 50)
+    monkeypatch.setattr("clusterlab.fuzz.model_checking.HANDLER_CALLS_MIN", 50)
     lines, *_ = check_models([Model(partial(greeters, options=10**9))], 100)
     assert all("handler calls" in line for line in lines)
 

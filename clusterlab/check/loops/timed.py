@@ -175,8 +175,8 @@ def trace_of(world: World, loop_from: int, prop: Property) -> Trace:
     arrivals_ms = {event.cause: event.at_ms for event in trace.of("deliver", "drop")}
     for event in trace.of("send"):
         if event.seq in arrivals_ms:
-            data = {**event.data, "delay_ms": arrivals_ms[event.seq] - event.at_ms}
-            trace.events[event.seq] = event._replace(data=data)
+            delay_ms = arrivals_ms[event.seq] - event.at_ms
+            trace.events[event.seq] = event._replace(data={**event.data, "delay_ms": delay_ms})
     trace.meta["loop_from"] = loop_from
     record_stuck_node(trace, prop, world)
     return trace
@@ -259,9 +259,9 @@ class GuidedWorld:
     def _duplicate(self, move: Move) -> None:
         """Deliver a message again, if it was really sent and the links may duplicate it."""
         wanted = "send", move.src, move.node, move.msg
-        for seq, *sent in reversed(self.world.trace.outline()):
-            if tuple(sent) == wanted and self._faults.loses_messages:
-                self.world.deliver_again(sent[1], sent[2], sent[3], seq)
+        for seq, kind, src, dst, msg in reversed(self.world.trace.outline()):
+            if (kind, src, dst, msg) == wanted and self._faults.loses_messages:
+                self.world.deliver_again(src, dst, msg, seq)
                 return
 
     def repeat(self, loop: Iterable[StepKind]) -> None:
@@ -327,7 +327,7 @@ def _confirm(
     world, unsubmitted = guided.world, list(model.invoke)
     for move in way_in:
         guided.force(move)
-        if move.kind == "invoke" and (move.node, move.msg) in unsubmitted:
+        if move.kind == "invoke" and move.msg is not None and (move.node, move.msg) in unsubmitted:
             unsubmitted.remove((move.node, move.msg))
     if not guided.is_allowed:
         return None
