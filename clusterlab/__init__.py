@@ -4,8 +4,6 @@ Most programs need only the names in this module: `from clusterlab import Cluste
 Importing it is fast and starts no processes, because each name is loaded on first use.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
@@ -45,7 +43,7 @@ def _draw(value: object) -> str | None:
     return svg
 
 
-def _compute_drawings(trace: Trace) -> dict[str, Any] | None:
+def _compute_drawings(trace: "Trace") -> dict[str, Any] | None:
     """Return what the nodes hold over a run, for its file. The code is loaded on the first call."""
     stored: dict[str, Any] | None = import_module("clusterlab.replay.drawings").for_file(trace)
     return stored

@@ -1,7 +1,5 @@
 """`Cluster`, the single entry point that starts a cluster on any engine."""
 
-from __future__ import annotations
-
 import os
 import sys
 import textwrap

@@ -6,8 +6,6 @@ only read traces, so they know neither protocols nor experiments. Modules may no
 cycle. Imports inside functions and under TYPE_CHECKING count too.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

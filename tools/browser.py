@@ -1,7 +1,5 @@
 """The headless Chromium or Chrome for tests, benchmarks and screenshots."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -46,7 +44,7 @@ def find_browser() -> str | None:
 
 
 @contextmanager
-def browser(*arguments: str) -> Iterator[Browser]:
+def browser(*arguments: str) -> "Iterator[Browser]":
     """A context with a headless browser; exits if none is installed."""
     path = find_browser()
     if path is None:
@@ -60,7 +58,7 @@ def browser(*arguments: str) -> Iterator[Browser]:
 
 
 @contextmanager
-def one_playwright() -> Iterator[Playwright]:
+def one_playwright() -> "Iterator[Playwright]":
     """A context with the running Playwright, or with a new one, since only one can run."""
     if _running:
         yield _running[0]
@@ -77,12 +75,12 @@ def one_playwright() -> Iterator[Playwright]:
             _running.clear()
 
 
-def wait_for_frames(page: Page, count: int) -> None:
+def wait_for_frames(page: "Page", count: int) -> None:
     """Wait until the page has drawn this many frames, however long that takes on this machine."""
     page.evaluate(FRAMES, count)
 
 
-def wait_until(page: Page, condition: Callable[[], object], description: str) -> None:
+def wait_until(page: "Page", condition: Callable[[], object], description: str) -> None:
     """Wait until a condition holds, while the page's events go on reaching their handlers."""
     deadline = time.monotonic() + LIMIT_MS / 1000
     while not condition():

@@ -4,8 +4,6 @@ Normally the work runs in a thread. Python in a browser has no threads, so in a 
 runs on the event loop, between cells and whenever a cell sleeps.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

@@ -34,7 +34,7 @@ class Context:
     """Whether it is meant for a process on the user's machine."""
 
     @classmethod
-    def capture(cls, value: Any, without: Collection[str] = ()) -> "Context":
+    def capture(cls, value: Any, without: Collection[str] = ()) -> Context:
         """Record this process's state, with the modules that `value` needs except for `without`."""
         directory = ""
         with suppress(OSError):
@@ -43,7 +43,7 @@ class Context:
         path = tuple(entry for entry in sys.path if issubclass(type(entry), str))
         return cls(directory, environment, path, Modules.needed_by(value, without))
 
-    def for_other_machines(self) -> "Context":
+    def for_other_machines(self) -> Context:
         """Return a context without the environment variables that the user's code doesn't name.
 
         They may hold secrets, and most of them describe this machine.
@@ -51,11 +51,11 @@ class Context:
         named = {k: v for k, v in self.environment.items() if k in self.modules.environment_names}
         return replace(self._with_absolute_path(), environment=named, is_local=False)
 
-    def without_directory(self) -> "Context":
+    def without_directory(self) -> Context:
         """Return a context for a process that stays in its own working directory."""
         return replace(self._with_absolute_path(), directory="")
 
-    def _with_absolute_path(self) -> "Context":
+    def _with_absolute_path(self) -> Context:
         return replace(self, path=tuple(str(Path(self.directory, entry)) for entry in self.path))
 
     def adopt(self) -> None:

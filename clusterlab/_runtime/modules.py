@@ -137,7 +137,7 @@ class Modules:
     """The strings in code that reads environment variables, which include the variables' names."""
 
     @classmethod
-    def needed_by(cls, value: Any, without: Collection[str] = ()) -> "Modules":
+    def needed_by(cls, value: Any, without: Collection[str] = ()) -> Modules:
         """Record the modules that a value needs, except for those named in `without`."""
         locations = user_modules()
         survey = _Survey(locations, without)

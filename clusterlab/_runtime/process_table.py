@@ -8,8 +8,6 @@ a process, nor as proof that the process has ended or doesn't use a folder.
 The cleanup process imports this module without the package, so it must import nothing from there.
 """
 
-from __future__ import annotations  # the stub of psutil for browsers has no `Process`
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 

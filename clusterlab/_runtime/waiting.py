@@ -1,7 +1,5 @@
 """Show what a cell is waiting for, and end waits that can't succeed."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

@@ -89,7 +89,7 @@ class Property:
                 "string."
             )
 
-    def __call__(self, predicate: Callable[..., PredicateResult]) -> "Property":
+    def __call__(self, predicate: Callable[..., PredicateResult]) -> Property:
         """Return a copy of this property with the decorated function as its predicate."""
         return replace(self, predicate=predicate)
 

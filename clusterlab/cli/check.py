@@ -1,7 +1,5 @@
 """The `clusterlab check` command."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os
@@ -187,7 +185,7 @@ def _colored(text: str, color: str) -> str:
 
 
 def _follow_up(
-    options: argparse.Namespace, report: FuzzReport, failure: SeedRun, console: Console
+    options: argparse.Namespace, report: "FuzzReport", failure: "SeedRun", console: Console
 ) -> Path | None:
     """Save and shrink a failing run as requested, and return the path of its trace, if any."""
     from clusterlab.fuzz import parallel
@@ -206,7 +204,7 @@ def _follow_up(
     return saved
 
 
-def _verdict(report: FuzzReport, lab: LabFinding | None, *, is_brief: bool) -> tuple[str, str]:
+def _verdict(report: "FuzzReport", lab: "LabFinding | None", *, is_brief: bool) -> tuple[str, str]:
     """Return the text of the report, and the color of its first line."""
     from clusterlab.fuzz.report import has_untested_lines, in_brief, verdict_of, without_statistics
 
@@ -250,11 +248,13 @@ def _check_as_answer(options: argparse.Namespace) -> int | None:
     return None
 
 
-def _file_name(options: argparse.Namespace, failure: SeedRun) -> str:
+def _file_name(options: argparse.Namespace, failure: "SeedRun") -> str:
     return f"{file_name(options.what.replace(':', '.').replace('/', '.'))}-{failure.seed}"
 
 
-def _shrink(options: argparse.Namespace, model: Model, failure: SeedRun, console: Console) -> None:
+def _shrink(
+    options: argparse.Namespace, model: "Model", failure: "SeedRun", console: Console
+) -> None:
     """Shrink a failing run, explain it, and save it if --save was given."""
     from clusterlab.check.invariants.clients import LINEARIZABLE
     from clusterlab.fuzz.diagnosis import command_for, diagnose_shrunk

@@ -1,7 +1,5 @@
 """The `clusterlab check-history` command."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The `clusterlab course` commands, for lecturers who write their own labs."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path
@@ -128,7 +126,7 @@ def _new(options: argparse.Namespace) -> int:
     return 0
 
 
-def _load(folder: Path) -> Course:
+def _load(folder: Path) -> "Course":
     from clusterlab.exercises.courses import MANIFEST, find_course, use_course
 
     course = find_course(folder)

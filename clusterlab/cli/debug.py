@@ -1,7 +1,5 @@
 """The `clusterlab debug` command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """The `clusterlab exam` command."""
 
-from __future__ import annotations
-
 import argparse
 from functools import partial
 from pathlib import Path
@@ -115,7 +113,7 @@ def run(options: argparse.Namespace) -> int:
     return 0
 
 
-def _command(options: argparse.Namespace, exam: Exam) -> str:
+def _command(options: argparse.Namespace, exam: "Exam") -> str:
     """Return the command that writes the same exam again."""
     from clusterlab.problems.exams.folder import EXAM_FILE
 
@@ -127,7 +125,7 @@ def _command(options: argparse.Namespace, exam: Exam) -> str:
     return command_line(["clusterlab", "exam", "NEW-FOLDER", *flags, *topics])
 
 
-def _repeated_reasoning(exam: Exam) -> Iterator[str]:
+def _repeated_reasoning(exam: "Exam") -> "Iterator[str]":
     """Yield a warning for each problem that repeats an earlier one's question about reasoning."""
     from clusterlab.problems.exams.exam import Pool
 
@@ -142,7 +140,7 @@ def _repeated_reasoning(exam: Exam) -> Iterator[str]:
                 )
 
 
-def _report(options: argparse.Namespace, exam: Exam) -> Iterator[str]:
+def _report(options: argparse.Namespace, exam: "Exam") -> "Iterator[str]":
     from clusterlab.core.display.words import pluralize
     from clusterlab.core.naming.pasted import pasted_hint
     from clusterlab.problems.exams.folder import EXAM_FILE, STUDENTS, TEACHERS

@@ -1,7 +1,5 @@
 """The `clusterlab experiments` command."""
 
-from __future__ import annotations
-
 import argparse
 
 from rich.console import Console

@@ -1,7 +1,5 @@
 """The `clusterlab hunt` command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from dataclasses import replace

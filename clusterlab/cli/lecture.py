@@ -1,7 +1,5 @@
 """The `clusterlab lecture` command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from contextlib import ExitStack

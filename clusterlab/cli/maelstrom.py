@@ -1,7 +1,5 @@
 """The `clusterlab maelstrom` command. Its flags and exit codes are those of Maelstrom."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re
@@ -338,7 +336,9 @@ def _test(options: argparse.Namespace) -> int:
     return code
 
 
-def _run_until_failure(plans: Iterable[Plan], store: Path, *, strict: bool) -> tuple[int, Report]:
+def _run_until_failure(
+    plans: "Iterable[Plan]", store: Path, *, strict: bool
+) -> "tuple[int, Report]":
     from clusterlab.maelstrom.runner import run_plan
 
     for number, plan in enumerate(plans):
@@ -354,18 +354,18 @@ def _run_until_failure(plans: Iterable[Plan], store: Path, *, strict: bool) -> t
     return code, report
 
 
-def _print_saved(report: Report) -> None:
+def _print_saved(report: "Report") -> None:
     assert report.folder is not None
     names = ", ".join(sorted(path.name for path in report.folder.iterdir()))
     _print(f"\nSaved in {report.folder}: {names}")
 
 
-def _command(action: str, report: Report, store: Path) -> str:
+def _command(action: str, report: "Report", store: Path) -> str:
     where = [] if store == Path("store") else ["--store", str(store)]
     return shlex.join(["clusterlab", "maelstrom", action, str(report.folder), *where])
 
 
-def _follow_up(report: Report, store: Path, *, shrinks: bool) -> None:
+def _follow_up(report: "Report", store: Path, *, shrinks: bool) -> None:
     """Shrink a failed test, or say how to."""
     if report.strict.violation is None or report.folder is None:
         return
@@ -383,7 +383,7 @@ def _follow_up(report: Report, store: Path, *, shrinks: bool) -> None:
         _print(f"To find a small case that fails, run:\n  {_command('shrink', report, store)}")
 
 
-def _saved_plan(options: argparse.Namespace) -> Plan:
+def _saved_plan(options: argparse.Namespace) -> "Plan":
     from clusterlab.maelstrom.plan import load_plan
     from clusterlab.maelstrom.process import find_command
 
@@ -412,7 +412,7 @@ def _shrink(options: argparse.Namespace) -> int:
     return _shrink_plan(_saved_plan(options), options.store, options.time_limit)
 
 
-def _shrink_plan(plan: Plan, store: Path, limit_s: float) -> int:
+def _shrink_plan(plan: "Plan", store: Path, limit_s: float) -> int:
     from clusterlab.maelstrom.shrinking import shrink_plan
 
     report = shrink_plan(plan, store, _print, limit_s)

@@ -1,7 +1,5 @@
 """The `clusterlab play` command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import threading
@@ -58,7 +56,7 @@ def run(options: argparse.Namespace) -> int:
     return 0
 
 
-def fragment_for(game: Game, start: str) -> str:
+def fragment_for(game: "Game", start: str) -> str:
     """Return the fragment of the URL that opens a level, the sandbox or a shared link."""
     from clusterlab.game.links import without_punctuation
 

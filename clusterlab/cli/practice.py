@@ -1,7 +1,5 @@
 """The `clusterlab practice` command."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 

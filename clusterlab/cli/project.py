@@ -1,7 +1,5 @@
 """The `clusterlab project` command and its subcommands."""
 
-from __future__ import annotations
-
 import argparse
 import threading
 import time
@@ -163,8 +161,8 @@ def _test(options: argparse.Namespace, console: Console) -> int:
 
 
 def _test_stage(
-    options: argparse.Namespace, tests: list[ProjectTest], console: Console
-) -> list[ProjectResult]:
+    options: argparse.Namespace, tests: "list[ProjectTest]", console: Console
+) -> "list[ProjectResult]":
     """Run some tests of one stage with a progress bar, and save their results."""
     from rich.progress import MofNCompleteColumn, Progress
 
@@ -275,8 +273,8 @@ def _replay(options: argparse.Namespace, console: Console) -> int:
 
 
 def _rerun(
-    options: argparse.Namespace, test: ProjectTest
-) -> tuple[Callable[[], object], Diagnosis | None]:
+    options: argparse.Namespace, test: "ProjectTest"
+) -> "tuple[Callable[[], object], Diagnosis | None]":
     """Run and shrink a seed quietly. Return a function that runs it again, and the diagnosis.
 
     The debugger needs the terminal, so this uses no subprocess.
@@ -292,7 +290,9 @@ def _rerun(
         return run, diagnose() if diagnose else None
 
 
-def _stop_at_breakpoints(options: argparse.Namespace, test: ProjectTest, console: Console) -> None:
+def _stop_at_breakpoints(
+    options: argparse.Namespace, test: "ProjectTest", console: Console
+) -> None:
     from clusterlab._runtime.debugging import skipped_breakpoints
     from clusterlab.project.stage import ModelTest
     from clusterlab.replay.breakpoints import stop_at_breakpoints
@@ -307,7 +307,7 @@ def _stop_at_breakpoints(options: argparse.Namespace, test: ProjectTest, console
         stop_at_breakpoints(steps, None if isinstance(test, ModelTest) else run)
 
 
-def _debug(options: argparse.Namespace, test: ProjectTest, console: Console) -> int:
+def _debug(options: argparse.Namespace, test: "ProjectTest", console: Console) -> int:
     """Run one step under pdb."""
     from clusterlab.replay.story import describe_input
 

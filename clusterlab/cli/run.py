@@ -1,7 +1,5 @@
 """The `clusterlab run` command."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys
@@ -160,7 +158,7 @@ def _engine_options(options: argparse.Namespace, console: Console) -> dict[str, 
     return extra
 
 
-def _save(outcome: Outcome, options: argparse.Namespace, console: Console) -> None:
+def _save(outcome: "Outcome", options: argparse.Namespace, console: Console) -> None:
     """Save the trace and the replay page, if the user asked for them."""
     if not len(outcome.trace) and (options.trace or options.html):
         console.print("The model checker found no counterexample, so there is no run to save.")

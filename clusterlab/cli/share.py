@@ -1,7 +1,5 @@
 """The `clusterlab share` command."""
 
-from __future__ import annotations
-
 import argparse
 
 SUMMARY = "let a class vote on an experiment, watch it and inject faults"

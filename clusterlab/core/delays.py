@@ -13,8 +13,6 @@ distribution as an arbitrary delay.
 14.95
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

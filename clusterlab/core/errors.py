@@ -160,7 +160,7 @@ class SandboxFailed(ScenarioError):
         self.reason = reason
 
     @classmethod
-    def after_exit(cls, exit_code: int | None, stderr: bytes) -> "SandboxFailed":
+    def after_exit(cls, exit_code: int | None, stderr: bytes) -> SandboxFailed:
         """Return the error for a process that has exited. Its last output is the reason."""
         lines = stderr.decode(errors="replace").strip().splitlines()
         return cls(lines[-1][:300] if lines else f"exit code {exit_code}")

@@ -14,8 +14,6 @@ Times are in ms of cluster time, and probabilities range from 0 to 1.
 
 # ruff: noqa: ARG002, D102 - each fault overrides methods that its base class documents
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence

@@ -11,8 +11,6 @@ The outcomes are the same as in Jepsen: `ok` (the operation took effect), `fail`
 failed is a classic mistake in database testing.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -17,8 +17,6 @@ tracing (Sigelman et al. 2010, "Dapper").
 09:00:01.000  a    sends Ping 7 to b
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The base classes for messages and timers, and helpers for their field values."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Callable, Sequence

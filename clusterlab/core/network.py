@@ -47,7 +47,7 @@ class Network:
         for name in ("loss", "duplicate", "reorder"):
             faults.check_probability(name, getattr(self, name))
 
-    def _between(self, src: NodeId, dst: NodeId) -> "Network":  # noqa: ARG002 - for subclasses
+    def _between(self, src: NodeId, dst: NodeId) -> Network:  # noqa: ARG002 - for subclasses
         """Return the conditions of one link. In a subclass, they may differ from link to link."""
         return self
 

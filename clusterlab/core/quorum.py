@@ -4,8 +4,6 @@ To rule out conflicting decisions, the quorums that make those decisions must in
 that count votes share the arithmetic in this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from itertools import combinations

@@ -17,8 +17,6 @@ captures the happens-before relation (Lamport 1978): an event happens after its 
 earlier events on the same node.
 """
 
-from __future__ import annotations
-
 import gc
 import hashlib
 import json

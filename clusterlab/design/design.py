@@ -1,7 +1,5 @@
 """`Design`, which connects parts, places their machines and starts them."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

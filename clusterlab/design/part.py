@@ -1,7 +1,5 @@
 """The base class for parts. A part describes one tier of a design, and expands into nodes."""
 
-from __future__ import annotations
-
 import math
 import re
 import unicodedata

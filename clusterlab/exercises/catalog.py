@@ -20,8 +20,6 @@ course's lab adds to an earlier lab whose folder has the same name, and its entr
 If only the numbers are the same, it replaces the earlier lab.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
@@ -96,13 +94,13 @@ def home_of(name: str) -> Lab | None:
     return next((lab for lab in latest_first if name in (e.name for e in own_exercises(lab))), None)
 
 
-def questions(lab: str = "") -> dict[str, Question]:
+def questions(lab: str = "") -> "dict[str, Question]":
     """Return the questions by name, for one lab (such as `14`) or, by default, for all labs."""
     return {name: question for each in labs(lab) for name, question in _questions(each).items()}
 
 
 @cache
-def _questions(lab: Lab) -> dict[str, Question]:
+def _questions(lab: Lab) -> "dict[str, Question]":
     modules = {Path(module.__file__).stem: module for module in lab.modules("questions")}
     return {
         name: replace(
@@ -117,7 +115,7 @@ def _questions(lab: Lab) -> dict[str, Question]:
     }
 
 
-def _seen(module: Any, name: str, question: Question) -> Seen:
+def _seen(module: Any, name: str, question: "Question") -> "Seen":
     """Wrap a question's function so that it returns the option's index instead of its name."""
     path, function_name = Path(module.__file__), re.sub(r"\W", "_", name.partition("/")[2])
     if not hasattr(module, function_name):
@@ -133,7 +131,7 @@ def _seen(module: Any, name: str, question: Question) -> Seen:
     return Observer(seen)
 
 
-def for_traffic(name: str, question: Question) -> Question:
+def for_traffic(name: str, question: "Question") -> "Question":
     """Return a question whose answer is read from a run of `watch_traffic`, if a lab says how."""
     tables = (module.OBSERVATIONS for lab in labs() for module in lab.modules("observations"))
     observe = next((table[name] for table in tables if name in table), None)
@@ -142,7 +140,7 @@ def for_traffic(name: str, question: Question) -> Question:
     return replace(question, seen=lambda run: question.index_of(observe(run)))
 
 
-def exercises(lab: str = "") -> dict[str, Exercise | Quiz]:
+def exercises(lab: str = "") -> "dict[str, Exercise | Quiz]":
     """Return the exercises by name, for one lab (such as `14`) or, by default, for all labs."""
     found = {exercise.name: exercise for one in labs(lab) for exercise in own_exercises(one)}
     files = (import_module(course.package) for course in added() if course.is_single_file)
@@ -150,19 +148,19 @@ def exercises(lab: str = "") -> dict[str, Exercise | Quiz]:
     return found | own
 
 
-def challenges(lab: str = "") -> dict[str, Challenge]:
+def challenges(lab: str = "") -> "dict[str, Challenge]":
     """Return the challenges by name, for one lab or, by default, for all labs."""
     modules = (module for each in labs(lab) for module in each.modules("challenges"))
     return {challenge.name: challenge for module in modules for challenge in module.CHALLENGES}
 
 
-def exercises_in(course: Course) -> dict[str, Exercise | Quiz]:
+def exercises_in(course: Course) -> "dict[str, Exercise | Quiz]":
     """Return the exercises that one course defines, by name."""
     return {one.name: one for lab in labs() if lab.course == course for one in own_exercises(lab)}
 
 
 @cache
-def own_exercises(lab: Lab) -> list[Exercise | Quiz]:
+def own_exercises(lab: Lab) -> "list[Exercise | Quiz]":
     """Return the exercises in one lab's folder."""
     found = [exercise for module in lab.modules("exercises") for exercise in module.EXERCISES]
     for exercise in by_name(((one.name, one) for one in found), "exercise").values():
@@ -179,7 +177,7 @@ def own_exercises(lab: Lab) -> list[Exercise | Quiz]:
     return [*map(without_reference, found)]
 
 
-def solution_methods(listed: Iterable[Exercise | Quiz]) -> list[ExerciseMethods]:
+def solution_methods(listed: "Iterable[Exercise | Quiz]") -> list[ExerciseMethods]:
     """List the functions whose code a view must not show until their exercise is solved."""
     return [
         ExerciseMethods(
@@ -196,7 +194,7 @@ def solution_methods(listed: Iterable[Exercise | Quiz]) -> list[ExerciseMethods]
 added_exercises.append(lambda: solution_methods(exercises().values()) if added() else [])
 
 
-def find_exercise(name: str) -> Exercise | Quiz:
+def find_exercise(name: str) -> "Exercise | Quiz":
     """Look up an exercise by name.
 
     Raises:

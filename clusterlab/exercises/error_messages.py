@@ -4,6 +4,7 @@ import functools
 import inspect
 import traceback
 import types
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -20,12 +21,10 @@ _TYPE_GROUPS = ((dict,), (list,), (tuple,), (set, frozenset), (str,), (int, floa
 """Groups of types that are treated as interchangeable."""
 
 
-def format_annotation(annotation: object) -> str:
-    """Format an annotation.
-
-    An unevaluated annotation is returned as written, which preserves type aliases.
-    """
-    return annotation if isinstance(annotation, str) else inspect.formatannotation(annotation)
+def _written_type(cls: type, name: str) -> str:
+    """Return a field's annotation as it is written, which preserves an alias such as `NodeId`."""
+    declared = (get_annotations(base, format=Format.STRING) for base in cls.__mro__)
+    return next((str(written[name]) for written in declared if name in written), "Any")
 
 
 def describe_wrong_type(node: Node) -> str:
@@ -34,7 +33,7 @@ def describe_wrong_type(node: Node) -> str:
         field, value = declaration_of(type(node), name), node.__dict__[name]
         initial = field.default_factory()
         kind = next((group for group in _TYPE_GROUPS if isinstance(initial, group)), None)
-        expected = format_annotation(field.type)
+        expected = _written_type(type(node), name)
         if kind is None or isinstance(value, kind) or "|" in expected or expected == "Any":
             continue
         return (

@@ -9,19 +9,16 @@ An answer that does nothing never violates safety. Every exercise therefore also
 or `eventually` property, which requires progress.
 """
 
-from __future__ import annotations
-
 import inspect
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from clusterlab.core.node import Node
 from clusterlab.core.result import Result, Violation
-from clusterlab.core.signatures import signature_of
 from clusterlab.core.trace import Trace
 from clusterlab.exercises.demo import Demo
-from clusterlab.exercises.error_messages import format_annotation
 from clusterlab.exercises.feedback import Feedback
 from clusterlab.replay.diagnosing.stall_story import StallSummary
 from clusterlab.replay.story import Story
@@ -92,13 +89,10 @@ class Exercise(NamedTuple):
     def return_type(self, name: str) -> str:
         """Return a method's return annotation in the base class, or "None" if it has none.
 
-        If the base class's module has `from __future__ import annotations`, the annotation appears
-        as written, so an alias such as `NodeId` is preserved.
+        The annotation appears as written, so an alias such as `NodeId` is preserved.
         """
-        annotation = signature_of(getattr(self.base, name)).return_annotation
-        if name.startswith("on_") or annotation is inspect.Signature.empty:
-            return "None"
-        return format_annotation(annotation)
+        written = get_annotations(inspect.unwrap(getattr(self.base, name)), format=Format.STRING)
+        return "None" if name.startswith("on_") else str(written.get("return", "None"))
 
     @property
     def pure_methods(self) -> tuple[str, ...]:

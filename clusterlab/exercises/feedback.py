@@ -173,7 +173,7 @@ class Feedback(Result):
         return data
 
     @staticmethod
-    def from_json(data: Any, exercise: str = "") -> "Feedback":
+    def from_json(data: Any, exercise: str = "") -> Feedback:
         """Read what `to_json` wrote. This runs none of the answer's code, and unpickles nothing.
 
         Raises:

@@ -53,7 +53,7 @@ class _Raised(str):  # noqa: SLOT000 - needs an instance attribute
     text: str
 
     @classmethod
-    def of(cls, error: BaseException) -> "_Raised":
+    def of(cls, error: BaseException) -> _Raised:
         raised = cls(type(error).__name__)
         raised.text = str(error)
         return raised

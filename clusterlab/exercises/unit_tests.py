@@ -482,7 +482,7 @@ class GeneratedTests:
     description: str
     tests: Callable[[], Iterable[ExerciseTest]]
 
-    def within(self, models: Sequence[Faults]) -> "GeneratedTests":
+    def within(self, models: Sequence[Faults]) -> GeneratedTests:
         """Leave out the orders of events that all of these system models rule out."""
 
         def is_possible(test: ExerciseTest) -> bool:

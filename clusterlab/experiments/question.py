@@ -25,8 +25,6 @@ appears as "No." If the rest still claims more than the run shows, supply anothe
 `observed.nobody = "No leader was elected."`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A run's happens-before relation and its network, as NetworkX graphs."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from typing import TYPE_CHECKING
 
@@ -15,7 +13,7 @@ if TYPE_CHECKING:
     import networkx as nx
 
 
-def happens_before(trace: Trace) -> nx.DiGraph[int]:
+def happens_before(trace: Trace) -> "nx.DiGraph[int]":
     """Return a graph in which a path leads from each event to all events that happen after it.
 
     Each vertex is an event's `seq`, with the attributes `node`, `kind` and `at_ms`. An event has
@@ -64,7 +62,7 @@ def happens_before(trace: Trace) -> nx.DiGraph[int]:
 
 def reachability(
     trace: Trace, at_ms: float | None = None, *, clients: bool = False
-) -> nx.DiGraph[NodeId]:
+) -> "nx.DiGraph[NodeId]":
     """Return a graph with an edge from each node to every node that its messages reach directly.
 
     A link has no edge if a fault blocks it or makes it lose every message, or if one of its nodes

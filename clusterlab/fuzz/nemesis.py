@@ -6,8 +6,6 @@ because a run with every kind of fault can hide a bug that needs, for example, m
 nothing else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random

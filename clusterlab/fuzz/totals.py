@@ -25,7 +25,7 @@ class SeedTotals(NamedTuple):
     """The number of distinct abstract states and handler paths that those seeds reached."""
 
     @classmethod
-    def of(cls, results: Sequence[SeedResult]) -> "SeedTotals":
+    def of(cls, results: Sequence[SeedResult]) -> SeedTotals:
         """Add up the results of the seeds."""
         return cls(
             elections=sum(result.elections for result in results),

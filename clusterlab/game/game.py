@@ -4,8 +4,6 @@ Apart from the sandbox, the game keeps no state between requests except caches. 
 moves so far, so undo and rewind are just shorter lists of moves.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property

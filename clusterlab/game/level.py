@@ -61,7 +61,7 @@ class Explainer(NamedTuple):
     level: str
     """The ID of the level in which the reader can break what they have seen."""
     nodes: Callable[[], Sequence[Node]]
-    script: Callable[["ExplainerRun"], None]
+    script: "Callable[[ExplainerRun], None]"
     hidden: tuple[str, ...] = ()
     """Words that the picture leaves out (see `views/hiding.py`)."""
 

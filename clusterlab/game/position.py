@@ -5,8 +5,6 @@ every position. As in the model checker, time stands still, and each step of a n
 with `step` and then cached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from typing import Any, NamedTuple, TypeAlias
 

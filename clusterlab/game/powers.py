@@ -53,7 +53,7 @@ class Budget(NamedTuple):
 
     noun: str
     size: int
-    covers: Callable[["Move"], bool]
+    covers: Callable[[Move], bool]
 
 
 def faults(size: int) -> Budget:

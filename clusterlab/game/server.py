@@ -7,8 +7,6 @@
 | `POST /progress` | saves the result of a level in the learner's progress file |
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from http import HTTPStatus

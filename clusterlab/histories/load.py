@@ -13,8 +13,6 @@ the warm-up.
 (100, 100, 80, 250.0, 495.0)
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

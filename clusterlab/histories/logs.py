@@ -47,7 +47,7 @@ class _Write:
 
     call: Message
     origin: Origin | None
-    copies: Counter[tuple["_Log", Hashable]] = field(default_factory=Counter)
+    copies: Counter[tuple[_Log, Hashable]] = field(default_factory=Counter)
     """The logs that hold it, each with the attempt. Only different attempts are applied twice."""
     was_stored: bool = False
     acknowledged: list[Operation] = field(default_factory=list)

@@ -14,8 +14,6 @@ the whole history fails. Even so, we next check each key separately, because a v
 is easier to understand. Finally, we check the whole history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, TypeAlias
 

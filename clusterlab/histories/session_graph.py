@@ -10,8 +10,6 @@ moment of each session is enough to express that knowledge.
 The guarantees are violated if the graph has a cycle through two different versions.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Hashable, Iterator

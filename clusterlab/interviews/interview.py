@@ -1,7 +1,5 @@
 """The functions that lab 22 calls, such as `interview.studio()` and `interview.incident(name)`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
@@ -23,7 +21,7 @@ if TYPE_CHECKING:
     from clusterlab.interviews.design_round.report import DesignReview
 
 
-def studio() -> VBox:
+def studio() -> "VBox":
     """Start a mock interview. Choose its length, topics and level, and then answer aloud."""
     from clusterlab.interviews.studio import (  # noqa: PLC0415 - slow to import
         Studio,
@@ -32,7 +30,7 @@ def studio() -> VBox:
     return Studio().box
 
 
-def incident(name: str) -> VBox:
+def incident(name: str) -> "VBox":
     """Start a simulated incident: investigate the symptoms, mitigate them and test your fix.
 
     Raises ScenarioError if there is no such incident. `incidents()` lists the names.
@@ -50,7 +48,7 @@ def incidents() -> Table:
     return Table(rows)
 
 
-def challenge(name: str) -> DesignChallenge:
+def challenge(name: str) -> "DesignChallenge":
     """Show a design challenge, with a starting design to copy. Its `check(design)` tests yours.
 
     Raises UnknownName if there is no such challenge. `challenges()` lists the names.
@@ -72,7 +70,7 @@ def challenges() -> Table:
     )
 
 
-def design(name: str | None = None, minutes: float = 45) -> VBox:
+def design(name: str | None = None, minutes: float = 45) -> "VBox":
     """Start a whole design interview: clarify, estimate, outline, build and face the follow-ups.
 
     `name` is one of `challenges()`. The default is the easiest one that you haven't solved.
@@ -85,7 +83,7 @@ def design(name: str | None = None, minutes: float = 45) -> VBox:
     return interview_panel(name, minutes).box
 
 
-def draw(what: str | Path | Design | None = None) -> VBox:
+def draw(what: "str | Path | Design | None" = None) -> "VBox":
     """Open the design editor, in which you change a design by clicking its diagram or by typing.
 
     Every change is saved in a Python file, such as my_tickets.py or my_design.py. If that file
@@ -103,8 +101,10 @@ def draw(what: str | Path | Design | None = None) -> VBox:
 
 
 def review(
-    design: Design | Scorecard, requirements: Requirements | None = None, rules: Sequence[Rule] = ()
-) -> DesignReview:
+    design: "Design | Scorecard",
+    requirements: "Requirements | None" = None,
+    rules: "Sequence[Rule]" = (),
+) -> "DesignReview":
     """Let the simulator ask an interviewer's follow-up questions about a design.
 
     A notebook asks for your prediction before each answer. Print the result to get only the

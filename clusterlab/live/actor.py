@@ -7,8 +7,6 @@ that the user never requested. Messages between nodes bypass Ray; see `transport
 `__init__.py` follows a node from `Cluster(...)` to this actor, and a message on to the next actor.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ machine read the cluster's clock from one small file in shared memory, so they a
 when it is held (`pace.py`). So does a process that was paused or very busy at the time.
 """
 
-from __future__ import annotations
-
 import mmap
 import time
 from collections.abc import Callable, Sequence

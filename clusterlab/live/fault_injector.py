@@ -15,8 +15,6 @@
 injected into a client is emulated there, and affects only that client.
 """
 
-from __future__ import annotations
-
 import contextlib
 
 from clusterlab._runtime.locks import RLock

@@ -6,8 +6,6 @@ clock, the driver sets it to the next due time, and waits for the process whose 
 That costs a Ray call per step, so a view holds the clock only when it has to.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterable

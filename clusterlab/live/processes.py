@@ -1,7 +1,5 @@
 """The driver's interface for starting, controlling, signaling and stopping processes."""
 
-from __future__ import annotations
-
 import contextlib
 import glob
 import pickle

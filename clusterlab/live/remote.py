@@ -6,8 +6,6 @@ machine as they grow, so that all journals can be read from one directory. If a 
 records that haven't been copied yet are lost.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os

@@ -10,8 +10,6 @@
 Unlike in the simulator, the random delays after that moment are drawn afresh.
 """
 
-from __future__ import annotations
-
 import threading
 import weakref
 from collections.abc import Iterable, Iterator, Sequence

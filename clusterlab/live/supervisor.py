@@ -5,8 +5,6 @@ tells the other processes and the collector whenever a process starts or crashes
 a node unless it is asked to.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections import defaultdict

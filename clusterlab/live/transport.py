@@ -24,8 +24,6 @@ and the sender must reply with an HMAC of the challenge and the listener's addre
 address prevents an attacker from relaying the challenge and reusing the response.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hmac
 import secrets

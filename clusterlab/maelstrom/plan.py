@@ -89,7 +89,7 @@ class Plan:
         """Whether the problem is that a node crashed or broke the protocol."""
         return self.failure is not None and self.failure.startswith(CRASH_PREFIX)
 
-    def with_steps(self, steps: Iterable[PlanStep]) -> "Plan":
+    def with_steps(self, steps: Iterable[PlanStep]) -> Plan:
         """Return a plan with other steps."""
         return replace(self, steps=tuple(steps), suspects=())
 

@@ -77,7 +77,7 @@ class Report(Result):
         return (pluralize(len(self.ops), "operation"),)
 
     @property
-    def strict(self) -> "Report":
+    def strict(self) -> Report:
         """The same test, with the problems of the strict check counted as violations."""
         findings = replace(
             self.findings,

@@ -1,7 +1,5 @@
 """The analysis board in a notebook."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -37,7 +35,7 @@ class Board:
         board_panel(self).box._ipython_display_()
 
 
-def board_panel(board: Board) -> BoardPanel:
+def board_panel(board: Board) -> "BoardPanel":
     """Return the widgets that show a board."""
     from clusterlab.views.board_widget import BoardPanel  # noqa: PLC0415 - widgets load slowly
 

@@ -256,7 +256,7 @@ class DesignRun(ControlledRun):
     def _still(self) -> Markup:
         return architecture_html(self._boxes, self._board, self._tracker.health)
 
-    def _copy(self) -> "DesignRun":
+    def _copy(self) -> DesignRun:
         design = self.design
         return DesignRun(lambda: design, {}, outage=self._outage, seed=self._seed)
 
@@ -273,7 +273,7 @@ class ScorecardRun(DesignRun):
         super()._begin()
         self._scheduled = [*self._card.faults]
 
-    def _copy(self) -> "ScorecardRun":
+    def _copy(self) -> ScorecardRun:
         return ScorecardRun(self._card)
 
 

@@ -4,8 +4,6 @@ The verdict is complete before any of this runs. Winning shows the learner's lin
 but never a correct solution's. The winning moves are then repeated on the learner's next answer.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress

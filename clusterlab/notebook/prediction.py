@@ -30,9 +30,9 @@ OUT_OF_DATE = html(t"<b>Out of date:</b> the cluster has gone back in time since
 OWN_EXPERIMENT: Any = object()
 """Stands for a run of the experiment that has the same name as the question."""
 
-_asking: dict[str, "PredictionWidget"] = {}
+_asking: dict[str, PredictionWidget] = {}
 """The newest card that `predict` returned for each question."""
-_checking: dict[str, "PredictionWidget"] = {}
+_checking: dict[str, PredictionWidget] = {}
 """The newest card that watches each question's experiment."""
 _lock = RLock()  # clicks, cells and watchers run on different threads
 

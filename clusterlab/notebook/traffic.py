@@ -1,7 +1,5 @@
 """`watch_traffic`, which animates the requests of a service while the learner changes it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any, overload
@@ -23,14 +21,14 @@ if TYPE_CHECKING:
 
 @overload
 def watch_traffic(
-    service: Design | Scorecard | Callable[..., Design],
+    service: "Design | Scorecard | Callable[..., Design]",
     /,
     *,
     speed: float = ...,
     outage: tuple[Fault, float] | None = ...,
     seed: int = ...,
     **controls: Iterable[Any],
-) -> DesignRun: ...
+) -> "DesignRun": ...
 @overload
 def watch_traffic(
     service: Callable[..., Iterable[Node]] | str,
@@ -42,14 +40,14 @@ def watch_traffic(
     **controls: Iterable[Any],
 ) -> TrafficRun: ...
 def watch_traffic(
-    service: Design | Scorecard | Callable[..., Design | Iterable[Node]] | str,
+    service: "Design | Scorecard | Callable[..., Design | Iterable[Node]] | str",
     /,
     *,
     speed: float = 1.0,
     outage: tuple[Fault, float] | None = None,
     seed: int = 0,
     **controls: Iterable[Any],
-) -> DesignRun | TrafficRun:
+) -> "DesignRun | TrafficRun":
     """Animate the requests that flow through a service, with controls that change it as it runs.
 
     The service runs in the simulator, and only while its view is on screen. When a control moves,

@@ -335,7 +335,7 @@ class ControlledRun(ABC):
         """Draw the service as static HTML."""
 
     @abstractmethod
-    def _copy(self) -> "ControlledRun":
+    def _copy(self) -> ControlledRun:
         """Return a new run of the service as the controls have it now."""
 
 
@@ -426,7 +426,7 @@ class TrafficRun(ControlledRun):
     def _still(self) -> Markup:
         return queues_svg(self._tiers, self._tracker, self.now_ms)
 
-    def _copy(self) -> "TrafficRun":
+    def _copy(self) -> TrafficRun:
         return TrafficRun(self._nodes, {}, outage=self._outage, seed=self._seed)
 
 

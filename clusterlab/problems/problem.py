@@ -50,10 +50,10 @@ class Part:
     points: int = 2
     objection: Callable[[Answer], str] | None = field(default=None, compare=False)
     """Returns what is wrong with an answer that `accepted` doesn't list, or "" if nothing is."""
-    online: "Part | None" = None
+    online: Part | None = None
     """Replaces this part on learning platforms, which can only compare answers with a list."""
 
-    def mistaken_as(self, *mistakes: tuple[Iterable[object], Misconception]) -> "Part":
+    def mistaken_as(self, *mistakes: tuple[Iterable[object], Misconception]) -> Part:
         """Return this part with those of the mistakes that lead to a wrong answer."""
         wrong: dict[Answer, Misconception] = {}
         for tokens, misconception in mistakes:

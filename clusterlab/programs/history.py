@@ -38,7 +38,7 @@ class Inputs(str):  # noqa: SLOT000 - it has attributes, and weak references
 
     key: str
     """A hash that also covers the clock's jumps, which the hash in a trace leaves out."""
-    previous: "Inputs | None"
+    previous: Inputs | None
     given: Input
     output: Output
 
@@ -48,7 +48,7 @@ class Inputs(str):  # noqa: SLOT000 - it has attributes, and weak references
     def __deepcopy__(self, _: object) -> Self:
         return self
 
-    def steps(self) -> list["Inputs"]:
+    def steps(self) -> list[Inputs]:
         """Return every step up to this one, starting with the first."""
         steps = [self]
         while (previous := steps[-1].previous) is not None:

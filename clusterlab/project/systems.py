@@ -43,7 +43,7 @@ class System:
     spec: Spec | None = None
     may_crash: bool = True
     """Whether a test that several stages share may crash servers."""
-    variant: Callable[[Random], "System"] | None = None
+    variant: Callable[[Random], System] | None = None
     """Creates the cluster of one run, if the runs of a test use different clusters."""
 
     def clients(self) -> list[ProjectClient]:

@@ -13,8 +13,6 @@ The store assumes that when a replica restarts with an empty disk, its clock has
 (see `dynamo.store`). Any writes that the replica hadn't yet sent to others are lost with the disk.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.display import draw

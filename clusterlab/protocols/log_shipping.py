@@ -17,7 +17,7 @@ from clusterlab.protocols.records import LogServer, Record
 __all__ = ["LogGap", "Replicate", "ReplicateAck", "ReplicateDue", "Replicator"]
 
 
-def _replicate(m: "Replicate") -> str:
+def _replicate(m: Replicate) -> str:
     records = join_with_and(name_operation(record.operation) for record in m.records)
     action = f"Store {records}" if records else "I have nothing to add"
     return f"I'm the primary of epoch {m.epoch}. {action}{f' after record {m.at}' if m.at else ''}"

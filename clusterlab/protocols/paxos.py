@@ -102,7 +102,7 @@ class Prepare(Message, says="Promise to reject every ballot below {ballot}"):
         return Tag("Prepare", note=f"ballot {self.ballot}")
 
 
-def _promise(m: "Promise") -> str:
+def _promise(m: Promise) -> str:
     accepted = f"{m.accepted.value} in ballot {m.accepted.ballot}" if m.accepted else "nothing"
     return f"I promise ballot {m.ballot}. I've accepted {accepted}"
 

@@ -13,8 +13,6 @@ The timeouts are much shorter than usual. An unresponsive machine is marked down
 (Slurm's default is 120 s).
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Rerun the recorded steps of one node, and compare the effects of each with the trace."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -74,7 +74,7 @@ class NodeTracker(RecordedHost):
         """Whether later steps may modify `node`, instead of replacing it."""
         return self.node is not None and self._in_place.owns(self.node)
 
-    def _copy(self) -> "NodeTracker":
+    def _copy(self) -> NodeTracker:
         """Return an independent copy. The values on a disk are replaced, but never modified."""
         new = copy(self)
         new.disk, new.flushed, new.saves = dict(self.disk), copy(self.flushed), dict(self.saves)
@@ -135,7 +135,7 @@ class Reconstruction:
         self._reported: dict[NodeId, None] = {}
         """The nodes that have been yielded, in the order of their first appearance."""
 
-    def copy(self) -> "Reconstruction":
+    def copy(self) -> Reconstruction:
         """Return a reconstruction that continues independently from the same event."""
         new = copy(self)
         new._trackers = {name: tracker._copy() for name, tracker in self._trackers.items()}

@@ -14,8 +14,6 @@ A node's clock is computed from the event's time and any earlier skew faults. In
 clock is constant during a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -99,7 +99,7 @@ class ExecutedLine:
     raised: bool = False
     callers: set[SourceLine] = field(default_factory=set)
     """The `def` lines of the functions that called this statement's function."""
-    outer: "ExecutedLine | None" = field(default=None, repr=False, compare=False)
+    outer: ExecutedLine | None = field(default=None, repr=False, compare=False)
     """The statement that made this call of the function."""
     result: str = ""
     """The outcome of an `if` statement, or the value that a `return` statement returned."""

@@ -43,7 +43,7 @@ class RecordedStep:
     """The node as the handler found it. After a restart, this is the state loaded from disk."""
     after: Node = field(repr=False)
     outputs: list[AnyEvent] = field(default_factory=list, repr=False)
-    origin: "RecordedStep | None" = field(default=None, repr=False)
+    origin: RecordedStep | None = field(default=None, repr=False)
     """For a message, the step that sent it. For a restart, the node's previous step."""
     now_ms: int = field(default=0, repr=False)
     choices: tuple[int, ...] = field(default=(), repr=False)

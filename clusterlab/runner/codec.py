@@ -82,12 +82,12 @@ class ClassInfo(NamedTuple):
     """The values of an enum's members, or their positions if they aren't numbers or strings."""
 
     @classmethod
-    def parse(cls, data: Any) -> "ClassInfo":
+    def parse(cls, data: Any) -> ClassInfo:
         """Return the description in a JSON array."""
         module, name, kind, fields, values = data
         return cls(str(module), str(name), kind, tuple(fields), tuple(values))
 
-    def resembles(self, other: "ClassInfo") -> bool:
+    def resembles(self, other: ClassInfo) -> bool:
         """Whether two classes have the same name and fields, even if their modules differ."""
         return self[1:] == other[1:]
 

@@ -39,7 +39,7 @@ class _CallAbandoned(BaseException):
 class Server:
     """Sets up the sandbox, and then answers the parent's calls until the process is killed."""
 
-    def __init__(self, make_host: Callable[["Server", Any], Host]) -> None:
+    def __init__(self, make_host: Callable[[Server, Any], Host]) -> None:
         self._connection = Connection()
         request = self._connection.request
         self._codec = Codec(loaded_class, is_sandbox=True, is_stateless=request["is_stateless"])

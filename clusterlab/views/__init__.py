@@ -5,8 +5,6 @@ recorded run or a counterexample, or draws a history checker's verdict. `save_ht
 to a single file that works without a kernel. The widget libraries are imported on first use.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterable, Sequence
@@ -45,7 +43,7 @@ def watch(
     *,
     hide: str | Iterable[str] = (),
     slow: str | Iterable[str] | None = None,
-) -> ClusterView:
+) -> "ClusterView":
     """Show a live view of a cluster, with controls for injecting faults.
 
     In a wide JupyterLab window, the view opens in a panel beside the notebook. Click a node to kill
@@ -113,10 +111,10 @@ def watch(
 
 
 @overload
-def show(what: Verdict) -> IntervalChart | CycleChart: ...
+def show(what: Verdict) -> "IntervalChart | CycleChart": ...
 @overload
 def show(
-    what: Trace | BaseCluster | HasViolation | Diagnosis,
+    what: "Trace | BaseCluster | HasViolation | Diagnosis",
     nodes: Iterable[Node] = ...,
     layout: LayoutName = ...,
     unfold: Sequence[Part] = ...,
@@ -124,9 +122,9 @@ def show(
     chapters: Script | None = ...,
     hide: str | Iterable[str] = ...,
     path: Iterable[int] | None = ...,
-) -> ClusterView: ...
+) -> "ClusterView": ...
 def show(
-    what: Trace | BaseCluster | HasViolation | Diagnosis | Verdict,
+    what: "Trace | BaseCluster | HasViolation | Diagnosis | Verdict",
     nodes: Iterable[Node] = (),
     layout: LayoutName = "auto",
     unfold: Sequence[Part] = (),
@@ -134,7 +132,7 @@ def show(
     chapters: Script | None = None,
     hide: str | Iterable[str] = (),
     path: Iterable[int] | None = None,
-) -> ClusterView | IntervalChart | CycleChart:
+) -> "ClusterView | IntervalChart | CycleChart":
     """Replay a recorded run or a counterexample, or draw a history checker's verdict.
 
     A replay has chapters, and each click on Next advances to the next one. A counterexample opens
@@ -209,7 +207,7 @@ def _chapters_of(trace: Trace, script: Script | None) -> tuple[Chapter, ...] | N
     return None if script is None else find_chapters(trace, script)
 
 
-def _trace_of(source: Trace | HasViolation | Diagnosis, nodes: Iterable[Node] = ()) -> Trace:
+def _trace_of(source: "Trace | HasViolation | Diagnosis", nodes: Iterable[Node] = ()) -> Trace:
     trace = source.trace if hasattr(source, "trace") else as_trace(source)
     if trace is None:
         raise TraceError(
@@ -220,7 +218,7 @@ def _trace_of(source: Trace | HasViolation | Diagnosis, nodes: Iterable[Node] = 
     return trace
 
 
-def explorable(function: Callable[..., Plot], /, **sliders: Iterable[Any]) -> Explorable:
+def explorable(function: "Callable[..., Plot]", /, **sliders: Iterable[Any]) -> "Explorable":
     """Show a small figure that is redrawn whenever you move one of its sliders.
 
     If the function raises an exception, the figure shows the error and the sliders keep working.
@@ -259,7 +257,7 @@ def svg_of(what: object) -> Markup | None:
 
 
 def save_html(
-    what: Trace | BaseCluster | HasViolation | Diagnosis,
+    what: "Trace | BaseCluster | HasViolation | Diagnosis",
     path: str | os.PathLike[str],
     nodes: Iterable[Node] = (),
     *,

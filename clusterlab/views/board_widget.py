@@ -1,7 +1,5 @@
 """The widget of the analysis board, with a place for a replay or a game below it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """The notebook widget that shows a cluster's nodes, messages and space-time diagram."""
 
-from __future__ import annotations
-
 import os
 import time
 from base64 import b64encode

@@ -22,7 +22,7 @@ class Control(NamedTuple):
     """The index of the initial value."""
 
     @classmethod
-    def of(cls, name: str, given: Any, default: object) -> "Control":
+    def of(cls, name: str, given: Any, default: object) -> Control:
         """Make a slider for numbers, and buttons for anything else. A dict's keys are labels."""
         is_labeled = isinstance(given, Mapping)
         values = values_of(name, given.values() if is_labeled else given)

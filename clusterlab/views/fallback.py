@@ -56,7 +56,7 @@ class StaticFallback:
 
     views_shown: ClassVar[int] = 0
     """How many times this kernel has displayed a widget other than a question."""
-    _updated: ClassVar[WeakSet["StaticFallback"]] = WeakSet()
+    _updated: ClassVar[WeakSet[StaticFallback]] = WeakSet()
     _lock: ClassVar = RLock()
 
     def __init__(

@@ -1,7 +1,5 @@
 """A violation found by model checking or fuzzing, prepared for display as a guided replay."""
 
-from __future__ import annotations
-
 import builtins
 import re
 from contextlib import suppress

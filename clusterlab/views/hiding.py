@@ -52,16 +52,16 @@ class Hidden:
     revealed: frozenset[str] = frozenset()
 
     @classmethod
-    def of(cls, hide: str | Iterable[str]) -> "Hidden":
+    def of(cls, hide: str | Iterable[str]) -> Hidden:
         """Hide one word or several. Raises ScenarioError if one of them isn't a word."""
         return cls(_checked(hide))
 
-    def hiding(self, words: Iterable[str]) -> "Hidden":
+    def hiding(self, words: Iterable[str]) -> Hidden:
         """Hide these words too, even if they were revealed."""
         hidden = _checked(words)
         return Hidden(self.words | hidden, self.revealed - hidden)
 
-    def revealing(self, words: Iterable[str]) -> "Hidden":
+    def revealing(self, words: Iterable[str]) -> Hidden:
         """Show these words again, or everything if there are none."""
         shown = _checked(words)
         return (

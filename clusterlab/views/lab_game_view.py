@@ -1,7 +1,5 @@
 """The widget for a lab's game, such as `be_the_network`. `notebook/playing/` has the rules."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -32,7 +32,7 @@ class SavedInput:
         self.fields = _entered.get((self._cell, name), input_in(request).get(name))
 
     @classmethod
-    def of_edits(cls, kind: str, original: str) -> "SavedInput":
+    def of_edits(cls, kind: str, original: str) -> SavedInput:
         """Return the edits of a text, which apply only as long as the cell gives the same text."""
         return cls(f"{kind} {sha256(original.encode()).hexdigest()[:12]}")
 

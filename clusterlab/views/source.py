@@ -24,7 +24,7 @@ class Source(NamedTuple):
     """The running cluster as the subject of a sentence."""
 
     @classmethod
-    def of(cls, trace: Trace) -> "Source":
+    def of(cls, trace: Trace) -> Source:
         """Describe the engine that a trace comes from.
 
         >>> Source.of(Trace(engine="live", servers=["n1", "n2"])).recorded

@@ -1,7 +1,5 @@
 """The state of a cluster at some point in its trace. The static views are drawn from this state."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

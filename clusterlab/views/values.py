@@ -111,7 +111,7 @@ class FieldHistory:
                 "changes": changes,
             }
 
-    def _reader_at(self, start: int, budget_s: float | None) -> "_Reader | None":
+    def _reader_at(self, start: int, budget_s: float | None) -> _Reader | None:
         """Return a reader just before event `start`, or None if it can't get there yet."""
         if self._reader is None or self._reader.count != start:
             self.checkpoints.follow(start, budget_s)
@@ -177,7 +177,7 @@ class SavedFields:
         }
 
 
-def _kinds(trace: Trace, reader: "_Reader | None") -> dict[str, str]:
+def _kinds(trace: Trace, reader: _Reader | None) -> dict[str, str]:
     """Return where each field is stored: `disk` or `memory`."""
     kinds: dict[str, str] = {}
     for node in trace.nodes:

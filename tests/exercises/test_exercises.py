@@ -1,5 +1,3 @@
-import inspect
-
 import pytest
 
 from clusterlab import Acceptor, Proposer, Raft, check_exercise
@@ -21,15 +19,13 @@ from tools.labs.notebooks import ROOT
 CLASSES = [name for name, one in exercises().items() if isinstance(one, Exercise)]
 
 
-@pytest.mark.parametrize("name", CLASSES)
-def test_return_annotations_are_unevaluated(name):
+def test_a_return_annotation_is_read_as_it_is_written():
     """Feedback says "a node ID" for `NodeId`, which only works if the alias isn't evaluated."""
-    one = exercises()[name]
-    annotations = [
-        inspect.signature(getattr(one.base, method)).return_annotation for method in one.methods
-    ]
-    advice = "write `from __future__ import annotations` into the module of its base"
-    assert all(what is None or isinstance(what, str) for what in annotations), advice
+    written = {
+        one.return_type(method) for one in map(exercises().get, CLASSES) for method in one.methods
+    }
+    assert "NodeId" in written
+    assert not any("clusterlab." in annotation for annotation in written)
 
 
 @pytest.mark.long

@@ -1,7 +1,5 @@
 """Hosts in one process: the test runs them step by step, and delivers their batches."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """A small replicated counter, for tests of the live engine."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from clusterlab import WORLD, Invoke, Invoked, Message, Node, Returned, Timer, durable, volatile

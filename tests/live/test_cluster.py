@@ -1,7 +1,5 @@
 """The live cluster on Ray: every fault has its real effect on the processes."""
 
-from __future__ import annotations
-
 import operator
 import os
 import signal

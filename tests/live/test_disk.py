@@ -1,7 +1,5 @@
 """The disk: what was committed is read back, and only what changed is written."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from collections.abc import Callable, Iterator

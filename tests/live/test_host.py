@@ -1,7 +1,5 @@
 """The host: one process's nodes, their effects and their crashes, without Ray."""
 
-from __future__ import annotations
-
 import errno
 import sqlite3
 import threading

@@ -1,7 +1,5 @@
 """How much memory there is for live clusters: of the machine, a container, a user or a service."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import psutil

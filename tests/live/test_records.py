@@ -1,7 +1,5 @@
 """Journals survive a crash of their writer, and become one trace ordered by cause."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 `make tool ARGS=machines` tries the same with a Ray on several machines.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

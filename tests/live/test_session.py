@@ -1,7 +1,5 @@
 """Connecting to Ray: we stop only a Ray that we started, and failures suggest fixes."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

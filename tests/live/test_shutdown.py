@@ -1,7 +1,5 @@
 """However a program ends, none of its processes is left. Each of these starts a Ray of its own."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

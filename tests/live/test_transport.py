@@ -1,7 +1,5 @@
 """Transport between processes: what arrives, what waits, and what is lost with its reader."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Messages as bytes: every class finds its twin, by number, by name, or by travelling whole."""
 
-from __future__ import annotations
-
 import dataclasses
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Each class under test has one name here, so that `test_buggy_servers.py` can rep
 one and see the tests fail.
 """
 
-from __future__ import annotations
-
 from typing import Any, Self, TypeVar
 
 from clusterlab import Invoke, Put

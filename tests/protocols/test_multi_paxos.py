@@ -5,8 +5,6 @@ Redstone 2007, "Paxos Made Live", and van Renesse and Altinbuken 2015, "Paxos Ma
 Complex".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

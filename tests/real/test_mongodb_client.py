@@ -1,7 +1,5 @@
 """What a client of MongoDB makes of answers, without a server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

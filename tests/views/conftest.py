@@ -1,7 +1,5 @@
 """Fixtures for testing views: handwritten traces, a fake cluster and a browser."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, Self

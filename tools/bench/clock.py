@@ -5,8 +5,6 @@ click counts if the screen showed the intended caption when the button went down
 trace has the intended state at the time of the crash.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import tempfile
@@ -81,7 +79,7 @@ class Target:
 class Screen:
     """The view of a `Target`."""
 
-    def __init__(self, page: Page) -> None:
+    def __init__(self, page: "Page") -> None:
         self.page, self.random = page, random.Random(0)
 
     def js(self, expression: str):

@@ -4,8 +4,6 @@ The ratio to pysyncobj depends on the machine, because clusterlab is limited by 
 pysyncobj waits for its own timer.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import statistics
@@ -89,7 +87,7 @@ COLUMNS: tuple[tuple[str, str, Callable[[CommitStats], float]], ...] = (
 
 
 @contextlib.contextmanager
-def live(nodes: Iterable[Node], *, record: bool = True) -> Iterator[LiveCluster]:
+def live(nodes: Iterable[Node], *, record: bool = True) -> "Iterator[LiveCluster]":
     """A running live cluster at real speed, whose network adds no delays."""
     from clusterlab.live import LiveCluster
 
@@ -100,7 +98,7 @@ def live(nodes: Iterable[Node], *, record: bool = True) -> Iterator[LiveCluster]
 
 
 def add_writers(
-    cluster: LiveCluster, count: int, *, retry_ms: int = 500, every_ms: int = 0
+    cluster: "LiveCluster", count: int, *, retry_ms: int = 500, every_ms: int = 0
 ) -> None:
     """Add clients that write without end, each one write at a time."""
     for number in range(1, count + 1):

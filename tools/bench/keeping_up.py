@@ -8,8 +8,6 @@ that suddenly slows down must first work through the batches that are already in
 reach the kernel while a cell runs, the kernel keeps its pace until the cell has finished.
 """
 
-from __future__ import annotations
-
 import bisect
 import json
 import tempfile
@@ -99,7 +97,7 @@ def notebook(path: str) -> Iterator[Notebook]:
 class Notebook:
     """An open notebook, in which each measurement starts a cluster and stops it again."""
 
-    def __init__(self, page: Page, folder: Path) -> None:
+    def __init__(self, page: "Page", folder: Path) -> None:
         self.page = page
         self._samples = folder / "samples.json"
         self._kernel = psutil.Process(int(self.run("os.getpid()")))
@@ -112,7 +110,7 @@ class Notebook:
 
         return run_cell(self.page, code, limit_ms)
 
-    def start(self, lab: str = "Lab()") -> ViewControls:
+    def start(self, lab: str = "Lab()") -> "ViewControls":
         """Start a cluster, and wait for its view."""
         from tools.labs.view_controls import ViewControls
 

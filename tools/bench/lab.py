@@ -1,7 +1,5 @@
 """The time from opening lab 00 until a leader is shown, compared with JupyterLab and bare Ray."""
 
-from __future__ import annotations
-
 import itertools
 import tempfile
 import time
@@ -114,7 +112,7 @@ def first_answer() -> list[float]:
         return _run_all(Path(folder), lambda page: page.locator(output).get_by_text(BARE_OUTPUT))
 
 
-def _run_all(folder: Path, shown: Callable[[Page], Locator]) -> list[float]:
+def _run_all(folder: Path, shown: "Callable[[Page], Locator]") -> list[float]:
     """Open the lab in `folder`, run it and wait for `shown`; returns the time of each stage."""
     from playwright.sync_api import expect
 
@@ -131,7 +129,7 @@ def _run_all(folder: Path, shown: Callable[[Page], Locator]) -> list[float]:
 
 
 @contextmanager
-def _opened(folder: Path, times: list[float]) -> Iterator[Page]:
+def _opened(folder: Path, times: list[float]) -> "Iterator[Page]":
     """Open the lab in `folder`, and yield its page once the kernel is ready.
 
     The start, the server's first answer and the kernel's readiness are appended to `times`.

@@ -24,7 +24,7 @@ class Lab:
         self._samples: list[tuple[float, float]] = []
         self._over = threading.Event()
 
-    def start_sampling(self) -> "Lab":
+    def start_sampling(self) -> Lab:
         """Record the cluster's time at each time of the wall clock, both in ms."""
 
         def sample() -> None:

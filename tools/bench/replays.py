@@ -5,8 +5,6 @@ it is shown, from the nearest checkpoint. A replay of 100 events shows the fixed
 cell and creating a widget. The latest release is measured in the same run.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Callable
@@ -88,7 +86,7 @@ def _measure_views(plan: BenchPlan, path: str) -> dict[Row, float]:
     return found
 
 
-def _measure_view(page: Page, folder: Path, events: int, scrub_s: float) -> dict[Row, float]:
+def _measure_view(page: "Page", folder: Path, events: int, scrub_s: float) -> dict[Row, float]:
     """Open a recorded run, wait until it is prepared, and then scrub and jump."""
     from tools.labs.jupyter import run_cell
 

@@ -1,7 +1,5 @@
 """Benchmark of views in JupyterLab: frame rate, latency and clicks."""
 
-from __future__ import annotations
-
 import bisect
 import itertools
 import statistics
@@ -57,7 +55,7 @@ def measure(plan: BenchPlan) -> Section:
     return section
 
 
-def show_view(page: Page, code: str) -> None:
+def show_view(page: "Page", code: str) -> None:
     """Run a cell that shows a view, and scroll to it."""
     from tools.labs.jupyter import add_cell
 
@@ -69,7 +67,7 @@ def show_view(page: Page, code: str) -> None:
 
 
 def _measure_live(
-    section: Section, page: Page, folder: Path, nodes: int, rate: int, seconds: float
+    section: Section, page: "Page", folder: Path, nodes: int, rate: int, seconds: float
 ) -> None:
     """Measure the frame rate and the latency for a cluster with this rate of events."""
     from tools.labs.jupyter import run_cell
@@ -116,7 +114,7 @@ def frames_per_second(frames: Frames) -> float:
     return (len(frames) - 1) / took_s if took_s else 0.0  # a busy machine may draw one frame
 
 
-def _measure_kills(page: Page, kills: int) -> list[float]:
+def _measure_kills(page: "Page", kills: int) -> list[float]:
     """The times (ms) from a click on a node to the end of its process."""
     from playwright.sync_api import expect
 

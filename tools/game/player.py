@@ -40,7 +40,7 @@ def local_game() -> Iterator[str]:
 
 
 @contextmanager
-def new_player(chromium: Browser, url: str, **options: Any) -> Iterator["Player"]:
+def new_player(chromium: Browser, url: str, **options: Any) -> Iterator[Player]:
     """A player in a new browser profile, by default with reduced motion. Script errors fail."""
     context = chromium.new_context(**{**LAPTOP, "reduced_motion": "reduce", **options})
     errors: list[str] = []

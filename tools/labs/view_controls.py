@@ -1,7 +1,5 @@
 """Find and operate the controls of a view in JupyterLab."""
 
-from __future__ import annotations
-
 import cmath
 import itertools
 import re

@@ -8,8 +8,6 @@
 - A server that has detected lost entries on its disk (`lost`) still votes as if it had them.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView, read_field

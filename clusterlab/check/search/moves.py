@@ -76,7 +76,7 @@ class ImpossibleMoveError(ScenarioError):
     """One of the moves that should run before a search can't happen."""
 
     def __init__(
-        self, move: "Move | str", earlier: tuple[Move, ...], possible: tuple[Move, ...]
+        self, move: Move | str, earlier: tuple[Move, ...], possible: tuple[Move, ...]
     ) -> None:
         super().__init__(move, earlier, possible)
         self.move = move

@@ -60,7 +60,7 @@ class Zone(NamedTuple):
 
     def after(
         self, event: int | None, canceled: Collection[int], added: Iterable[tuple[int, Window]]
-    ) -> "Zone":
+    ) -> Zone:
         """Return the zone at the moment of the next event, which cancels and adds other events."""
         old, now = self.limits, self._position(event)
         # The event happens no later than any pending one, which bounds `now - due` for each.

@@ -25,7 +25,7 @@ class Address(NamedTuple):
     code: str | None = None
     public_url: str | None = None
 
-    def fits(self, other: "Address") -> bool:
+    def fits(self, other: Address) -> bool:
         """Whether every field that isn't left at its default agrees with `other`."""
         fields = zip(self, Address(), other, strict=True)
         return all(own in (default, theirs) for own, default, theirs in fields)

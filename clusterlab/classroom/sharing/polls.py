@@ -89,7 +89,7 @@ class Poll:
             "hint": self.hints.get(chosen, "") if is_explained and chosen is not None else "",
         }
 
-    def second_round(self) -> "Poll":
+    def second_round(self) -> Poll:
         """Return the same question without its votes, to be asked after a discussion."""
         return replace(self, open=True, counts=[], choices={}, is_discussed=True)
 

@@ -145,7 +145,7 @@ class Scene:
             self._leader.leads = True
             self.move_to(self._leader.position)
 
-    def stop(self, successor: "Scene | None" = None) -> None:
+    def stop(self, successor: Scene | None = None) -> None:
         """Stop sending. A simulation that ran only for this scene is halted if another follows."""
         with self._lock:
             self._viewers.clear()

@@ -8,8 +8,6 @@ The teacher's pages have their own token and their own port, which listens only 
 interface. So neither the network nor a tunnel to the guests' port can reach them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

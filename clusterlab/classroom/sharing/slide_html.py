@@ -101,7 +101,7 @@ class Typesetter:
             raise ValueError(r"Some browsers can't draw its mark. Use \cancel or \boxed instead.")
         return mathml
 
-    def markdown(self, source: str, attachments: Any = None, *, may_head: bool = False) -> "Piece":
+    def markdown(self, source: str, attachments: Any = None, *, may_head: bool = False) -> Piece:
         """Render Markdown. With `may_head`, a heading at its start is the slide's."""
         piece = Piece(self, attachments or {}, may_head=may_head)
 
@@ -157,7 +157,7 @@ class Typesetter:
                     lines[number] = f"\n{lines[number]}"
         return "\n".join(lines)
 
-    def output(self, bundle: Mapping[str, Any], *, shows_text: bool) -> "Piece":
+    def output(self, bundle: Mapping[str, Any], *, shows_text: bool) -> Piece:
         """Render the richest form of an output that a slide can show."""
         piece, text = Piece(self, {}), str(bundle.get("text/plain", "")).rstrip()
         if PLOTLY in bundle and "image/svg+xml" not in bundle:  # the page draws it
@@ -205,7 +205,7 @@ class Piece(HTMLParser):
         self._open: list[tuple[str, str, str]] = [("", "body", "")]
         """For each open element: its tag, the destination of its content, and what closes it."""
 
-    def read(self, markup: str) -> "Piece":
+    def read(self, markup: str) -> Piece:
         """Process the HTML, and return this piece."""
         if unclosed := re.search(r"<!--(?!.*-->)", markup, re.DOTALL):
             self.problems.append("Everything after <!-- is left out, because it lacks -->.")

@@ -48,7 +48,7 @@ class Demo:
         """For each caption, a replay that knows nothing of what happens later."""
         note_created(self)
 
-    def caption(self, text: str, claim: str = "", evidence: Evidence | None = None) -> "Demo":
+    def caption(self, text: str, claim: str = "", evidence: Evidence | None = None) -> Demo:
         """Make the present moment of the run a step of the lecture, and return this demo.
 
         Args:

@@ -22,7 +22,6 @@ from typing import (
     Any,
     Literal,
     NewType,
-    NotRequired,
     Union,
     cast,
     get_args,
@@ -185,20 +184,15 @@ def _require_keys(table: dict[str, Any], schema: Any, path: Path, entry: str) ->
         hint = pasted_hint("".join(unknown))
         problem = f"unknown key {_quoted(unknown)}.{hint} The keys are {_quoted(_fields(schema))}."
         raise content_error(path, entry, problem)
-    if missing := [key for key in _required_keys(schema) if key not in table]:
+    if missing := [
+        key for key in _fields(schema) if key in schema.__required_keys__ - table.keys()
+    ]:
         raise content_error(path, entry, f"missing key {_quoted(missing)}.")
 
 
 @cache
 def _fields(schema: Any) -> dict[str, Any]:
     return get_type_hints(schema)
-
-
-@cache
-def _required_keys(schema: Any) -> list[str]:
-    # `__required_keys__` is wrong in modules that use `from __future__ import annotations`.
-    hints = get_type_hints(schema, include_extras=True)
-    return [key for key, hint in hints.items() if get_origin(hint) is not NotRequired]
 
 
 def _quoted(names: Collection[str]) -> str:

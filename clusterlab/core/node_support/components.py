@@ -9,8 +9,6 @@ Messages and timers are routed by their class. They are wrapped in `ToComponent`
 contains two Rafts.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache, partial, wraps

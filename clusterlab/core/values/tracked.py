@@ -83,7 +83,7 @@ class Tracked:
         set_part(self, key, value)
         self._expected[key] = value
 
-    def imitate(self, other: "Tracked", copy: Callable[[Any], Any]) -> None:
+    def imitate(self, other: Tracked, copy: Callable[[Any], Any]) -> None:
         """Fill this empty container with copies of another one's items and bookkeeping."""
         items = copy(other._untracked())
         arguments = (items.default_factory, items) if type(items) is defaultdict else (items,)

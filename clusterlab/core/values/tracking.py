@@ -100,7 +100,7 @@ class Tracker:
             self._track_if_large(name)
         self._search_if_due()
 
-    def copy(self) -> "Tracker":
+    def copy(self) -> Tracker:
         """Return a tracker of a copy of the node, which will save the same patches as this one."""
         searched = find_shared(self.node)[1] if self._search_cost else ()
         tracked = [value for value in searched if isinstance(value, Tracked)]

@@ -1,7 +1,5 @@
 """The explainers about the CAP theorem. docs/cap.md puts them in order."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -61,17 +59,17 @@ def _replicas(*names: NodeId, quorum: int = 1, **options: Any) -> list[Node]:
     return [*replicas, *people(Visitor, Ada=names[0], Bob=names[-1])]
 
 
-def _ada_sets(run: ExplainerRun, time: str) -> None:
+def _ada_sets(run: "ExplainerRun", time: str) -> None:
     run.submit("Ada", Put(KEY, time))
     run.deliver()
 
 
-def _bob_asks(run: ExplainerRun) -> None:
+def _bob_asks(run: "ExplainerRun") -> None:
     run.submit("Bob", Get(KEY))
     run.deliver()
 
 
-def _available(run: ExplainerRun) -> None:
+def _available(run: "ExplainerRun") -> None:
     _ada_sets(run, OLD)
     run.say(
         "Ada schedules a show for 7 pm. West and East each store the time, and never wait for "
@@ -110,7 +108,7 @@ def _available(run: ExplainerRun) -> None:
     )
 
 
-def _consistent(run: ExplainerRun) -> None:
+def _consistent(run: "ExplainerRun") -> None:
     _ada_sets(run, OLD)
     run.say(
         "Now every request needs a majority: two of three servers.",
@@ -146,7 +144,7 @@ def _consistent(run: ExplainerRun) -> None:
     )
 
 
-def _latency(run: ExplainerRun) -> None:
+def _latency(run: "ExplainerRun") -> None:
     _ada_sets(run, OLD)
     run.say(
         "The link works, but West and East are far apart.",

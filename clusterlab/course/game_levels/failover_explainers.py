@@ -1,7 +1,5 @@
 """The explainers about split brain. docs/split-brain.md puts them in order."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -56,22 +54,22 @@ def _pair(server: type[Server] = Server, *others: Node, **options: Any) -> list[
     return [*servers, *others, *people(Ada="West", Bob="East")]
 
 
-def _time_out(run: ExplainerRun, *servers: NodeId) -> None:
+def _time_out(run: "ExplainerRun", *servers: NodeId) -> None:
     run.fire(PartnerSilent, *servers)
     run.deliver()
 
 
-def _heartbeat(run: ExplainerRun) -> None:
+def _heartbeat(run: "ExplainerRun") -> None:
     run.fire(ReplicateDue, "West")
     run.deliver()
 
 
-def _buy(run: ExplainerRun, customer: NodeId) -> None:
+def _buy(run: "ExplainerRun", customer: NodeId) -> None:
     run.submit(*order(customer))
     run.deliver()
 
 
-def _west_leads(run: ExplainerRun, caption: str) -> None:
+def _west_leads(run: "ExplainerRun", caption: str) -> None:
     _time_out(run, "West")
     _heartbeat(run)
     run.say(caption, Replicate, claim="West: primary; East: backup")
@@ -80,7 +78,7 @@ def _west_leads(run: ExplainerRun, caption: str) -> None:
 _WEST_LEADS = "West, the primary, sells the last seat. It sends heartbeats to its backup, East."
 
 
-def _split_brain(run: ExplainerRun) -> None:
+def _split_brain(run: "ExplainerRun") -> None:
     _west_leads(run, _WEST_LEADS)
     run.partition("West", "Ada")
     _heartbeat(run)
@@ -111,7 +109,7 @@ def _split_brain(run: ExplainerRun) -> None:
     )
 
 
-def _crash(run: ExplainerRun) -> None:
+def _crash(run: "ExplainerRun") -> None:
     _west_leads(run, _WEST_LEADS)
     run.crash("West")
     run.say(
@@ -128,7 +126,7 @@ def _crash(run: ExplainerRun) -> None:
     )
 
 
-def _witness(run: ExplainerRun) -> None:
+def _witness(run: "ExplainerRun") -> None:
     _west_leads(run, "A witness joins the pair. It stores no sales, but it votes.")
     run.partition("West", "Ada")
     _heartbeat(run)

@@ -1,7 +1,5 @@
 """The explainers about Paxos. docs/paxos.md puts them in order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -91,13 +89,13 @@ def _cluster(*second_majority: NodeId) -> list[Node]:
     ]
 
 
-def _ask(run: ExplainerRun, person: NodeId, *kinds: type[Message]) -> None:
+def _ask(run: "ExplainerRun", person: NodeId, *kinds: type[Message]) -> None:
     """Make a person's proposer start its first ballot, and deliver the messages of some classes."""
     run.submit(person, Propose(person))
     run.deliver(Request, *kinds)
 
 
-def _how_paxos_works(run: ExplainerRun) -> None:
+def _how_paxos_works(run: "ExplainerRun") -> None:
     run.say(
         "Ada and Bob both want the last ticket. Each has a proposer, and three acceptors decide.",
         claim="a1 a2 a3: promised = nothing",
@@ -142,7 +140,7 @@ def _how_paxos_works(run: ExplainerRun) -> None:
     )
 
 
-def _ada_is_about_to_win(run: ExplainerRun) -> None:
+def _ada_is_about_to_win(run: "ExplainerRun") -> None:
     _ask(run, "Ada", Prepare, Promise)
     run.say(
         "a1 and a2 have promised p1's ballot 1. Its proposal, Ada, is on its way, but it is slow.",
@@ -151,7 +149,7 @@ def _ada_is_about_to_win(run: ExplainerRun) -> None:
     )
 
 
-def _promise(run: ExplainerRun) -> None:
+def _promise(run: "ExplainerRun") -> None:
     _ada_is_about_to_win(run)
     _ask(run, "Bob", Prepare, Promise)
     run.say(
@@ -174,13 +172,13 @@ def _promise(run: ExplainerRun) -> None:
     )
 
 
-def _ada_reaches_only_a1(run: ExplainerRun) -> None:
+def _ada_reaches_only_a1(run: "ExplainerRun") -> None:
     _ask(run, "Ada", Prepare, Promise)
     run.lose("a2")
     run.deliver()
 
 
-def _adoption(run: ExplainerRun) -> None:
+def _adoption(run: "ExplainerRun") -> None:
     _ada_reaches_only_a1(run)
     run.say(
         "p1's proposal, Ada, has reached only a1, so nothing is chosen yet.",
@@ -207,7 +205,7 @@ def _adoption(run: ExplainerRun) -> None:
     )
 
 
-def _highest_ballot(run: ExplainerRun) -> None:
+def _highest_ballot(run: "ExplainerRun") -> None:
     _ada_reaches_only_a1(run)
     _ask(run, "Bob", Message)
     run.say(
@@ -236,7 +234,7 @@ def _highest_ballot(run: ExplainerRun) -> None:
     )
 
 
-def _duel(run: ExplainerRun) -> None:
+def _duel(run: "ExplainerRun") -> None:
     _ada_is_about_to_win(run)
     _ask(run, "Bob", Prepare, Promise)
     run.deliver_among("p1", *ACCEPTORS)

@@ -1,7 +1,5 @@
 """The explainers about Raft. docs/raft.md puts them in order."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -27,19 +25,19 @@ def _cluster(**homes: NodeId) -> list[Node]:
     return [*Raft.group(3), *people(**homes)]
 
 
-def _heartbeat(run: ExplainerRun, leader: NodeId) -> None:
+def _heartbeat(run: "ExplainerRun", leader: NodeId) -> None:
     """Deliver everything, including a heartbeat that tells the followers what is committed."""
     run.deliver()
     run.fire(HeartbeatDue, leader)
     run.deliver()
 
 
-def _elect(run: ExplainerRun, leader: NodeId) -> None:
+def _elect(run: "ExplainerRun", leader: NodeId) -> None:
     run.fire(ElectionTimeout, leader)
     _heartbeat(run, leader)
 
 
-def _how_raft_works(run: ExplainerRun) -> None:
+def _how_raft_works(run: "ExplainerRun") -> None:
     run.say(
         "Three servers sell the last ticket, for seat 7. All start as followers, without a leader.",
         claim="n1 n2 n3: follower",
@@ -98,7 +96,7 @@ def _how_raft_works(run: ExplainerRun) -> None:
     )
 
 
-def _split_vote(run: ExplainerRun) -> None:
+def _split_vote(run: "ExplainerRun") -> None:
     _elect(run, "n2")
     run.crash("n2")
     run.say("The leader n2 has crashed. A new leader needs two votes.", claim="n2: crashed")
@@ -128,7 +126,7 @@ def _split_vote(run: ExplainerRun) -> None:
     )
 
 
-def _outdated_candidate(run: ExplainerRun) -> None:
+def _outdated_candidate(run: "ExplainerRun") -> None:
     _elect(run, "n1")
     run.crash("n3")
     run.submit(*order("Ada"))
@@ -171,7 +169,7 @@ def _outdated_candidate(run: ExplainerRun) -> None:
     )
 
 
-def _partition(run: ExplainerRun) -> None:
+def _partition(run: "ExplainerRun") -> None:
     _elect(run, "n1")
     run.partition("n1", "Ada")
     _heartbeat(run, "n1")

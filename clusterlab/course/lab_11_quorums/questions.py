@@ -4,8 +4,6 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from clusterlab.core.cluster import BaseCluster
@@ -43,7 +41,7 @@ def coordinator_crash(cluster: BaseCluster) -> str | None:
     return "writes-continue" if waited_ms < DETECTION_MS else "some-fail"
 
 
-def two_reads(search: Outcome | NetworkGame) -> str | None:
+def two_reads(search: "Outcome | NetworkGame") -> str | None:
     """Report whether a search or the puzzle found a stale second read, and if that took a fault."""
     if isinstance(search, NetworkGame):  # dropping a message there is the same as delaying it
         return "slow-message" if search.reached else None

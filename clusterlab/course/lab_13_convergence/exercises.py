@@ -1,7 +1,5 @@
 """Exercises for lab 13: a PN-counter, and an add-wins observed-remove set (OR-set)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 

@@ -4,8 +4,6 @@ Each public function returns the name of the option that matches a run. If the r
 the question, it returns None or raises `NoResult`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from clusterlab.course.lab_13_convergence.concert import LostRefund, Miscount, Overselling

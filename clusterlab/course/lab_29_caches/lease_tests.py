@@ -50,7 +50,7 @@ class Expected:
     """The key of each lease so far."""
     valid: frozenset[int] = frozenset()
 
-    def after(self, action: Action) -> tuple["Expected", str]:
+    def after(self, action: Action) -> tuple[Expected, str]:
         """Return the next state, and the response to a lookup."""
         kind, key, lease = action
         own = {n for n in self.valid if self.granted[n - 1] == key}

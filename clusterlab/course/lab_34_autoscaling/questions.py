@@ -3,8 +3,6 @@
 A function that watches an animation returns None until the morning in its question has ended.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -12,12 +10,12 @@ if TYPE_CHECKING:
     from clusterlab.course.lab_34_autoscaling.service import Minute
 
 
-def _morning(run: ScalingRun, load: str) -> list[Minute]:
+def _morning(run: "ScalingRun", load: str) -> "list[Minute]":
     with run.lock:
         return run.service.minutes if run.service.is_over and run.values["load"] == load else []
 
 
-def thresholds(run: ScalingRun) -> str | None:
+def thresholds(run: "ScalingRun") -> str | None:
     """Report how the desired count moves in the second half of the morning."""
     if not (counts := [minute.desired for minute in _morning(run, "steady")[20:]]):
         return None
@@ -26,7 +24,7 @@ def thresholds(run: ScalingRun) -> str | None:
     return "grows" if counts == sorted(counts) else "oscillates"
 
 
-def latency(run: ScalingRun) -> str | None:
+def latency(run: "ScalingRun") -> str | None:
     """Report what scaling did for the users while the payments were slow."""
     if not (minutes := _morning(run, "slow payments")):
         return None
@@ -35,7 +33,7 @@ def latency(run: ScalingRun) -> str | None:
     return "recovers" if minutes[run.service.load.slow_payments[-1]].latency_ms < 200 else "costly"
 
 
-def sale(run: ScalingRun) -> str | None:
+def sale(run: "ScalingRun") -> str | None:
     """Report for how long requests failed."""
     if not (minutes := _morning(run, "sale")):
         return None

@@ -144,7 +144,7 @@ class ScalingRun(ControlledRun):
         note = "This is a static image. Run the cell for the animation and its controls."
         return html(t"{join_html(map(plot_html, plots))}<p>{self!r} {note}</p>")
 
-    def _copy(self) -> "ScalingRun":
+    def _copy(self) -> ScalingRun:
         return ScalingRun(self._autoscaler, self.values["load"])
 
 

@@ -111,7 +111,7 @@ class Service:
         minute = Minute(self.load.rates[now], serving, desired - serving, draining, payment_ms)
         self.minutes.append(minute)
 
-    def finish(self) -> "Service":
+    def finish(self) -> Service:
         """Let the autoscaler run the rest of the morning."""
         while not self.is_over:
             self.run_minute(self.decide())

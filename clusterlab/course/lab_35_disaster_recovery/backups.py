@@ -1,7 +1,5 @@
 """A bad command that deletes the shop's sales, and the backups and the log that can undo it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -55,7 +55,7 @@ class Remains(NamedTuple):
     """The tickets in each machine that is up."""
 
     @classmethod
-    def of(cls, evidence: Evidence) -> "Remains":
+    def of(cls, evidence: Evidence) -> Remains:
         """Collect the confirmed orders, and look at every disk."""
         orders = (r for r in evidence.requests if isinstance(r.operation.call, Append))
         copies = {node.id: tickets_in(node) for node in evidence.machines}

@@ -1,7 +1,5 @@
 """What a run of a design measured, before anything is concluded from it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The sentences below a scorecard's numbers, which say what those numbers could hide."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator
 

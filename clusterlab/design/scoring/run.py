@@ -1,7 +1,5 @@
 """A whole run of a design, from the load and the faults to the scorecard."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial

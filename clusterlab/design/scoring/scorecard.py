@@ -1,7 +1,5 @@
 """The result of running a design, and the comparison of several."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -86,7 +84,7 @@ class Scorecard(Measurements):
         after = f", after a warm-up of {warm_up:g} s" if warm_up else ""
         return (f"{self.requests:,} requests in {self.seconds - warm_up:g} s{after}",)
 
-    def replay(self, kind: str | None = None, number: int = 0) -> ClusterView:
+    def replay(self, kind: str | None = None, number: int = 0) -> "ClusterView":
         """Show the requests that caused a wrong result. In a script, use `print(card.replay())`.
 
         Args:
@@ -329,7 +327,7 @@ def card_contents(card: Scorecard) -> tuple[Card, list[WrongResult]]:
     return _card_of({"": card}), [wrong for _, wrong in _examples({"": card})]
 
 
-def card_view(cards: Mapping[str, Scorecard]) -> CardView:
+def card_view(cards: Mapping[str, Scorecard]) -> "CardView":
     """Return the widget for these scorecards. A single one has the name ""."""
     from clusterlab.views.scorecard.widget import CardView  # noqa: PLC0415 - widgets load slowly
 

@@ -1,7 +1,5 @@
 """A simulated design, which can be resized and broken while it runs, and then repeated exactly."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, override
 

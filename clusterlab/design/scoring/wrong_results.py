@@ -1,7 +1,5 @@
 """One wrong result, with the requests that caused it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
@@ -90,7 +88,7 @@ class WrongResult:
         """Repeat the run, and return a trace of only the requests that caused this result."""
         return self._record(self.finding)
 
-    def replay(self) -> ClusterView:
+    def replay(self) -> "ClusterView":
         """Show that trace, with a caption for each step. In a script, print the result."""
         from clusterlab.design.scoring.replay_view import ReplayView  # noqa: PLC0415 - loads slowly
         from clusterlab.views.chapters import find_chapters  # noqa: PLC0415
@@ -102,7 +100,7 @@ class WrongResult:
         return f"{self.kind.capitalize()}: {self.explanation}"
 
 
-def captioned_trace(wrong: WrongResult) -> tuple[Trace, Script]:
+def captioned_trace(wrong: WrongResult) -> "tuple[Trace, Script]":
     """Return the trace of a wrong result, and a chapter for each of its captions."""
     trace = wrong.trace()
     captions = trace.meta["captions"]

@@ -39,7 +39,7 @@ CODE_MAX, ANSWER_MAX = 500_000, 100_000
 """The maximum size of the code in one file and in one answer, in characters."""
 ANALYSIS_CPU_S = 10
 """The CPU time limit for analyzing one file. A lab notebook takes a few hundredths of a second."""
-LAZY_ANNOTATIONS = __future__.annotations.compiler_flag
+LAZY_ANNOTATIONS = __future__.annotations.compiler_flag  # noqa: TID251 - for learners' code
 """The compiler flag for answers. With it, names used only in annotations needn't be defined."""
 
 _READ_BY_DATACLASSES = frozenset(("ClassVar", "InitVar", "KW_ONLY", "typing", "dataclasses"))

@@ -68,7 +68,7 @@ class PostgresBackend:
     """Runs statements on a real server. All instances share it, and only the newest may use it."""
 
     server: ClassVar[PostgresServer | None] = None
-    newest: ClassVar["PostgresBackend | None"] = None
+    newest: ClassVar[PostgresBackend | None] = None
 
     def __init__(self, rows: Rows, level: str) -> None:
         self._server = PostgresBackend.server = PostgresBackend.server or PostgresServer()

@@ -94,7 +94,7 @@ class Database:
         self._committed: Rows = dict(self._initial)
         self._backend = (StoreBackend if engine == "sim" else PostgresBackend)(self._initial, level)
 
-    def begin(self, name: str) -> "Session":
+    def begin(self, name: str) -> Session:
         """Start a transaction in a new session."""
         if _name(name) in self.sessions:
             raise BadValue(f"The session name {name!r} is taken. Choose another.")
@@ -141,7 +141,7 @@ class Database:
                 kind = "r" if isinstance(statement, Select) else "w"
                 yield kind, key, f"deleted by {name}" if value is None else value
 
-    def _run(self, session: "Session", text: str, statement: Statement) -> Step:
+    def _run(self, session: Session, text: str, statement: Statement) -> Step:
         if session.state == "waiting":
             raise ScenarioError(
                 f"{session.name} is waiting for a lock, so it can't {text} yet. First commit or "

@@ -112,7 +112,7 @@ class Script(Env):
         for event in events:
             self._handle(event)
 
-    def fresh(self, **changes: Any) -> "Script":
+    def fresh(self, **changes: Any) -> Script:
         """Return a script for a new node of the same class, with the same or changed settings."""
         return Script(type(self.node)(**self.node.configuration() | changes))
 

@@ -14,8 +14,6 @@ possible. If the step that sent a message was removed, it delivers the newest me
 class on that link instead.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias, override

@@ -29,7 +29,7 @@ class Level(NamedTuple):
     strength: Strength
     order: Order = Order.NONE
 
-    def implies(self, other: "Level") -> bool:
+    def implies(self, other: Level) -> bool:
         """Whether this level forbids everything that `other` forbids."""
         return self.strength >= other.strength and self.order >= other.order
 

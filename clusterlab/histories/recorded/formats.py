@@ -70,7 +70,7 @@ class Entry(_Located):
 
     def with_fields(
         self, fields: Mapping[str, Any], report: Report, ignored: Mapping[str, Any]
-    ) -> "Entry":
+    ) -> Entry:
         """Return a copy with different fields.
 
         The copy shares `report` with the rest of the file.

@@ -119,7 +119,7 @@ def is_trace(text: str) -> bool:
 
 
 def _operations(
-    reader: "Reader", text: str, model: str, nil_is_unknown: bool, empty: bool
+    reader: Reader, text: str, model: str, nil_is_unknown: bool, empty: bool
 ) -> list[Operation]:
     with reader.reading():
         records = reader.records(reader.split(text))

@@ -40,7 +40,7 @@ class Folded(NamedTuple):
     """Blocks that the candidate has seen before. A terminal leaves them out."""
 
     title: str
-    blocks: tuple["Block", ...]
+    blocks: tuple[Block, ...]
 
 
 class Causes(NamedTuple):

@@ -1,7 +1,5 @@
 """An incident's definition: the failing cluster, the choices, and the test of a fix."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -5,8 +5,6 @@ models. Nothing is claimed unless it has been rehearsed in the simulation that t
 moves must damage the answer, and must not damage a correct solution.
 """
 
-from __future__ import annotations
-
 import inspect
 import time
 from collections import defaultdict

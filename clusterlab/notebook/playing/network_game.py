@@ -6,8 +6,6 @@ move, the game replays all earlier moves from the start. This works for any node
 simulator is deterministic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ A step names its message by its route and its class, so the steps of an attack o
 repeated on another, whose messages have other contents.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial

@@ -5,8 +5,6 @@ edit or withhold. After each move, the honest nodes exchange messages until none
 By default, timers fire only when the learner waits. Nothing here depends on a protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple, override

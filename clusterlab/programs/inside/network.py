@@ -60,7 +60,7 @@ class Port:
             return False
         return not own.startswith("127.") or ip.startswith("127.")
 
-    def conflicts_with(self, other: "Port") -> bool:
+    def conflicts_with(self, other: Port) -> bool:
         """Whether two ports with the same number can't both be bound."""
         ips = {self.address[0], other.address[0]}
         overlaps = len(ips) == 1 or (ANY in ips and ANY_IPV6 not in ips)

@@ -106,7 +106,7 @@ class Epoll:
     """The replacement for `select.epoll`. Its events have the same numbers as those of `poll`."""
 
     kernel: ClassVar[Kernel]
-    by_descriptor: ClassVar[WeakValueDictionary[int, "Epoll"]] = WeakValueDictionary()
+    by_descriptor: ClassVar[WeakValueDictionary[int, Epoll]] = WeakValueDictionary()
 
     def __init__(self, sizehint: int = -1, flags: int = 0) -> None:  # noqa: ARG002 - as in Linux
         self._fd = -1

@@ -1,7 +1,5 @@
 """PBFT's client, which trusts no single replica (Castro and Liskov 1999, §4.1)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from clusterlab.core.node import Message, NodeId, volatile

@@ -35,7 +35,7 @@ class Order(Message, says="I order you to {plan}"):
     value_field_in_views = "plan"
 
 
-def _report(m: "Report") -> str:
+def _report(m: Report) -> str:
     if len(m.via) == 1:
         return f"The {m.via[0]} ordered me to {m.plan}"
     return f"By way of {' and then '.join(m.via[1:])}, I got the order to {m.plan}"
@@ -49,7 +49,7 @@ class Report(Message, says=_report):
     value_field_in_views = "plan"
 
 
-def _signed_report(m: "SignedReport") -> str:
+def _signed_report(m: SignedReport) -> str:
     chain = [*signatures_in(m)]
     signers = " and ".join(link.signer for link in reversed(chain))
     return f"Here is an order to {chain[-1].message.plan} with the signature of {signers}"

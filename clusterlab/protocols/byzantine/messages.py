@@ -35,11 +35,11 @@ def _name_digest(text: str) -> str:
     return "a no-op" if text == digest(None) else f"{text.rpartition('-')[0] or text}'s request"
 
 
-def _position(m: "PrePrepare | Prepare | Commit") -> str:
+def _position(m: PrePrepare | Prepare | Commit) -> str:
     return f"number {m.seq}{_in_view(m)}"
 
 
-def _in_view(m: "PrePrepare | Prepare | Commit") -> str:
+def _in_view(m: PrePrepare | Prepare | Commit) -> str:
     return f" in view {m.view}" if m.view else ""
 
 

@@ -14,8 +14,6 @@ If the state machine raises a `TypeError`, the operation succeeds, and its resul
 text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any, Self
 

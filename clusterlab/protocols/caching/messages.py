@@ -68,7 +68,7 @@ class TryLater(Done, says="Try again soon. Another reader has the lease"):
         return f"TryLater({self.request.key!r})"
 
 
-def _describe_set(m: "CacheSet") -> str:
+def _describe_set(m: CacheSet) -> str:
     lease = "" if m.lease is None else f", with lease {m.lease}"
     return f"Store {describe_entry(m.key, m.value)}{lease}"
 

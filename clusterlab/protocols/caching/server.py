@@ -173,7 +173,7 @@ class CacheServer(Server):
         values = (draw.Value(str(key), self.entries[key].value) for key in newest)
         return [*(() if self.service_ms == 0 else super().drawing()), *values]
 
-    def describe_change(self, name: str, before: "CacheServer") -> str | None:
+    def describe_change(self, name: str, before: CacheServer) -> str | None:
         if name != "entries":
             return "" if name in ("hits", "misses") else None
         changes = [f"removes {key}" for key in before.entries if key not in self.entries]

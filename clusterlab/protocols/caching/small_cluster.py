@@ -87,7 +87,7 @@ class TinyDatabase(Node):
     def drawing(self) -> list[draw.Figure]:
         return [draw.Value(*item) for item in sorted(self.data.items())]
 
-    def describe_change(self, name: str, before: "TinyDatabase") -> str:
+    def describe_change(self, name: str, before: TinyDatabase) -> str:
         changed = (item for item in self.data.items() if item not in before.data.items())
         stored = " and ".join(f"stores {describe_entry(*item)}" for item in changed)
         return stored if name == "data" else ""
@@ -155,7 +155,7 @@ class App(CacheAside):
     def drawing(self) -> list[draw.Figure]:
         return []
 
-    def describe_change(self, name: str, before: "App") -> str:
+    def describe_change(self, name: str, before: App) -> str:
         return ""
 
 

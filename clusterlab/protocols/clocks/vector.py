@@ -8,8 +8,6 @@ Sources: Fidge, "Timestamps in Message-Passing Systems That Preserve the Partial
 Mattern, "Virtual Time and Global States of Distributed Systems", 1989.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from clusterlab.core.node import NodeId, durable

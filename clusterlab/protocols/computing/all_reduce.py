@@ -19,8 +19,6 @@ continuing with fewer members, and inputs that depend on the previous round's su
 (6, 12, 18, 24, 30, 36)
 """
 
-from __future__ import annotations
-
 from typing import Any, Self, TypeAlias
 
 from clusterlab.core.delays import Delay

@@ -9,8 +9,6 @@ There is no separate reduce phase: the leader combines the results itself. As in
 crash aborts the job.
 """
 
-from __future__ import annotations
-
 from typing import Any, Self
 
 from clusterlab.core.delays import Delay

@@ -20,8 +20,6 @@ limit waits longer.
 [3, 1, 2]
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -5,8 +5,6 @@ Commutative Replicated Data Types", 2011, section 3.1: the state-based increment
 (G-counter, specification 6) and the PN-counter (specification 7).
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from clusterlab.core.node import Message, NodeId, durable

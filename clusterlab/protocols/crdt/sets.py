@@ -14,8 +14,6 @@ here and uses tombstones); Bieniusa et al., "An Optimized Conflict-free Replicat
 the version without tombstones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set as AbstractSet
 from typing import ClassVar, TypeAlias
 

@@ -15,8 +15,6 @@ client must read its own last write before writing again, because its next write
 previous write. Overlapping quorums guarantee this, but sloppy quorums don't.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 

@@ -9,8 +9,6 @@ Sources: Gifford, "Weighted Voting for Replicated Data", 1979; Attiya, Bar-Noy a
 Memory Robustly in Message-Passing Systems", 1995; Cassandra's manual, *Read repair*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from clusterlab.core.node import NodeId

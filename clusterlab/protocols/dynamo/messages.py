@@ -41,7 +41,7 @@ class Fetched(Message, says=lambda m: f"I have {name_versions(m.versions)}"):
         return Tag("I have", name_versions(self.versions))
 
 
-def _replica_write(m: "ReplicaWrite") -> str:
+def _replica_write(m: ReplicaWrite) -> str:
     return f"Store {m.key}={name_versions(m.versions)}{f' for {m.home}' if m.home else ''}"
 
 

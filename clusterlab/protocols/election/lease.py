@@ -19,8 +19,6 @@ it had started.
 The store here is a single node. Kubernetes uses etcd, which is replicated with Raft.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.display import draw

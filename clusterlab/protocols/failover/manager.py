@@ -19,8 +19,6 @@ also can't distinguish a crashed leader from a partitioned leader that is still 
 `power_fencing` and `raft_managers`).
 """
 
-from __future__ import annotations
-
 from clusterlab.core.history import AdminOperation, Invoke, Invoked, Returned
 from clusterlab.core.node import WORLD, Message, NodeId, Timer, durable, volatile
 from clusterlab.protocols.failover.narrator import PromotionNarrator

@@ -19,8 +19,6 @@ Connections aren't modeled. A request sent to a crashed server still counts as i
 server has failed its health checks, and the user finds out only by timing out.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from clusterlab.core.errors import BadValue

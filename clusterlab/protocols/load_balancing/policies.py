@@ -15,8 +15,6 @@
 | `StickySessions` | The server that handled the key before |
 """
 
-from __future__ import annotations
-
 import math
 
 from clusterlab.core.display import draw

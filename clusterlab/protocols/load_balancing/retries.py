@@ -5,8 +5,6 @@ a token bucket: each success earns a fraction of a token, and each retry costs a
 (Brooker, "Fixing retries with token buckets and circuit breakers", 2022).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from clusterlab.core.delays import Delay

@@ -7,8 +7,6 @@ Overload shows up in the queue. A bounded queue sheds load by rejecting requests
 given up. They follow Facebook's adaptive LIFO and CoDel (Maurer, "Fail at Scale", 2015).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import cache
 from typing import Any

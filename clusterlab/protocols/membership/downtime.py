@@ -4,8 +4,6 @@ Waiting costs the length of the silence, and giving up costs the timeout plus a 
 in seconds. Lab 04 supplies the silences.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from clusterlab.core.errors import BadValue

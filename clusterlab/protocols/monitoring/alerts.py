@@ -8,8 +8,6 @@ This module doesn't model delivering the page, or using a second, longer window 
 rates that last for days.
 """
 
-from __future__ import annotations
-
 from clusterlab.core.node import Message, Node, NodeId, volatile
 
 MINUTES_KEPT = 60

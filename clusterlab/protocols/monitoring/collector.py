@@ -7,8 +7,6 @@ Clocks, and the Ordering of Events in a Distributed System", 1978).
 Lost lines aren't handled. Any line that depends on a lost line would wait forever.
 """
 
-from __future__ import annotations
-
 from clusterlab.core.logs import Line
 from clusterlab.core.node import Node, NodeId, volatile
 

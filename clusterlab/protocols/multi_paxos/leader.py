@@ -4,8 +4,6 @@ Source: Lamport 2001, "Paxos Made Simple", §3, which the comments quote. Each p
 quorums, as in Howard, Malkhi and Spiegelman 2016, "Flexible Paxos".
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import ClassVar
 

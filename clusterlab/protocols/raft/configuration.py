@@ -16,7 +16,7 @@ from clusterlab.protocols.raft.messages import Command, Entry
 from clusterlab.protocols.raft.server import Raft
 
 
-def _configuration(m: "Configuration") -> str:
+def _configuration(m: Configuration) -> str:
     groups = {"voters": m.voters, "old voters": m.old, "learners": m.learners}
     return "; ".join(f"{name} {join_with_and(group)}" for name, group in groups.items() if group)
 

@@ -9,8 +9,6 @@ majority. Larger changes use joint consensus. New voters first catch up on the l
 that is far behind could leave the cluster unable to commit.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from clusterlab.core.history import AdminOperation

@@ -44,7 +44,7 @@ class GivenEntry(Entry):
     display_label = ""
 
 
-def _request_vote(m: "RequestVote") -> str:
+def _request_vote(m: RequestVote) -> str:
     log = f". My log ends with entry {m.last_log_index} of term {m.last_log_term}"
     return f"Vote for me in term {m.term}{log if m.last_log_index else ''}"
 
@@ -60,7 +60,7 @@ class RequestVote(Message, says=_request_vote):
         return Tag("Vote for me", note=f"term {self.term}")
 
 
-def _vote_reply(m: "VoteReply") -> str:
+def _vote_reply(m: VoteReply) -> str:
     return f"{'Yes, I' if m.granted else 'No, I do not'} vote for you in term {m.term}"
 
 
@@ -81,7 +81,7 @@ def name_entry(entry: Entry) -> str:
     return name_operation(entry.command and entry.command.operation)
 
 
-def _append_entries(m: "AppendEntries") -> str:
+def _append_entries(m: AppendEntries) -> str:
     entries = join_with_and(
         name_entry(entry) + (f" from term {entry.term}" if entry.term != m.term else "")
         for entry in m.entries
@@ -107,7 +107,7 @@ class AppendEntries(Message, says=_append_entries):
         return Tag(verb, commands, f"term {self.term}")
 
 
-def _append_reply(m: "AppendReply") -> str:
+def _append_reply(m: AppendReply) -> str:
     if not m.success and not m.match_index:  # the follower may not have looked at its log
         return f"No, I reject your request. I'm in term {m.term}"
     if not m.success:

@@ -10,8 +10,6 @@ Differences from the dissertation:
 - For the same reason, a leader that uses leases sends such a message with every regular heartbeat.
 """
 
-from __future__ import annotations
-
 from clusterlab.core.node import Message, NodeId, Timer, volatile
 from clusterlab.core.spec import is_read_only, try_apply
 from clusterlab.protocols.client import Refused, Request, reply_with

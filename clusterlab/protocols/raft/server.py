@@ -14,8 +14,6 @@ Differences from Figure 2:
   has lost its disk. That code is in `batching`, `flow_control` and `lost_entries`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any, Self
 

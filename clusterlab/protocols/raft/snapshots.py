@@ -14,8 +14,6 @@ Differences from Figure 13:
   behind may need the snapshot.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple, Self
 
 from clusterlab.core.message import pack, unpack

@@ -15,8 +15,6 @@ MySQL's semi-synchronous mode behaves differently: after `rpl_semi_sync_source_t
 falls back to asynchronous replication.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from clusterlab.protocols.replication.store import Store

@@ -13,8 +13,6 @@ The token doesn't protect against a failover that loses writes, because the same
 refer to a different log.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from clusterlab.core.display import draw

@@ -37,7 +37,7 @@ class Query(Work, says="{operation}"):
     is_sent_repeatedly = True  # it is forwarded, and comes back in the response
     hashed_field_name = "number"
 
-    def with_attempt(self, attempt: int) -> "Query":
+    def with_attempt(self, attempt: int) -> Query:
         """Return another attempt at the same request."""
         return Query(
             self.number,

@@ -1,7 +1,5 @@
 """Mapping keys to slots, and slots to servers."""
 
-from __future__ import annotations
-
 from binascii import crc_hqx
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple

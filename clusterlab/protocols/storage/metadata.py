@@ -15,8 +15,6 @@ revoked, and the metadata server isn't replicated. There are no directories, and
 deleted.
 """
 
-from __future__ import annotations
-
 from string import ascii_lowercase
 from typing import Any, NamedTuple
 from zlib import crc32

@@ -8,8 +8,6 @@ To make lost data easy to cause, a crash of a block server stands for a failed d
 restarts without its block.
 """
 
-from __future__ import annotations
-
 from functools import reduce
 from typing import Any
 

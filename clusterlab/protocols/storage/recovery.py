@@ -4,8 +4,6 @@ Source: the PostgreSQL manual, "Continuous Archiving and Point-in-Time Recovery"
 this also reconciles the changes that came after the mistake.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from clusterlab.core.node import Node

@@ -23,7 +23,7 @@ class Record(NamedTuple):
     origin: Hashable = None
 
     @classmethod
-    def of_write(cls, operation: Message, origin: Hashable) -> "Record":
+    def of_write(cls, operation: Message, origin: Hashable) -> Record:
         """Return the record for a write in a design. A request has one event for each key."""
         key = getattr(operation, "key", None)
         return cls((origin, key), key, operation, origin)

@@ -4,8 +4,6 @@ It combines target tracking and a scheduled action (Application Auto Scaling Use
 stabilization window (Kubernetes, Horizontal Pod Autoscaling). Its numbers suit the shop of lab 34.
 """
 
-from __future__ import annotations
-
 from math import ceil
 
 from clusterlab.core.errors import BadValue

@@ -24,8 +24,6 @@ whereas real nodes also drop messages that seem too old.
 | Only repair guarantees that replicas converge | - | cassandra.apache.org, Dynamo |
 """  # noqa: E501 - a table
 
-from __future__ import annotations
-
 from typing import Any, Self
 
 from clusterlab.core.errors import ScenarioError

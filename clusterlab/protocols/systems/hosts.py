@@ -27,7 +27,7 @@ class Unit(NamedTuple):
     deleting: bool = False
 
 
-def _assign(m: "Assign") -> str:
+def _assign(m: Assign) -> str:
     return f"Run {join_with_and(unit.name for unit in m.units) or 'nothing'}"
 
 

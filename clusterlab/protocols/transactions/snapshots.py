@@ -8,8 +8,6 @@ snapshot isolation (SSI) is more precise: it aborts a transaction only if there 
 read-write dependencies.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from clusterlab.protocols.transactions.store import ReadCommittedStore, Transaction

@@ -84,7 +84,7 @@ def _compile(tree: ast.FunctionDef, like: CodeType) -> CodeType:
     declaration = "pass" if owner in like.co_freevars else f"global {owner}"
     module: Any = ast.parse(f"def _({names}):\n {declaration}\n class {owner}: pass")
     module.body[0].body[1].body = [tree]
-    flags = like.co_flags & __future__.annotations.compiler_flag
+    flags = like.co_flags & __future__.annotations.compiler_flag  # noqa: TID251 - a user's code
     code: CodeType = compile(ast.fix_missing_locations(module), like.co_filename, "exec", flags)
     for _ in ("function", "class", "method"):
         code = [value for value in code.co_consts if isinstance(value, CodeType)][-1]

@@ -4,8 +4,6 @@ The step runs on a copy of the node, in copies of its functions (see `instrument
 also force branches to go the other way, to find out what would have happened.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable, Collection, Iterator

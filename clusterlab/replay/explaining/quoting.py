@@ -35,7 +35,7 @@ class Part(TypedDict):
     function: NotRequired[str]
     code: NotRequired[str]
     result: NotRequired[str]
-    values: NotRequired[list["Part"]]
+    values: NotRequired[list[Part]]
     withheld: NotRequired[str]
 
 

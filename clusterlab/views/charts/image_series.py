@@ -63,7 +63,7 @@ class Series:
         value = self.spec.get(name)
         return value if isinstance(value, list) else [*repeat(value, len(self.spec.get("y", ())))]
 
-    def draw(self, previous: "Series | None") -> Iterator[Markup]:
+    def draw(self, previous: Series | None) -> Iterator[Markup]:
         """Yield the SVG elements. A filled line may reach down to the `previous` series."""
         if self.kind == "bar":
             yield self._bars("".join(self._outline(box) for box in self.boxes if box))
@@ -125,7 +125,7 @@ class Series:
         dash = DASHES.get(self.line.get("dash"))
         return stroke(path, self.color, self.line.get("width", 2), dash)
 
-    def _area(self, previous: "Series | None") -> Iterator[Markup]:
+    def _area(self, previous: Series | None) -> Iterator[Markup]:
         fill = self.spec.get("fill", "tonexty" if "stackgroup" in self.spec else None)
         if fill and (points := [box for box in self.boxes if box]):
             floor = [self._pixel(points[0].x1, 0), self._pixel(points[-1].x1, 0)]

@@ -1,7 +1,5 @@
 """Connects a lab's game to its views, sending each position and receiving moves."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Protocol

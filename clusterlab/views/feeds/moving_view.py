@@ -17,7 +17,7 @@ class MovingView:
     one with the newest view moves.
     """
 
-    _all: ClassVar[list["MovingView"]] = []
+    _all: ClassVar[list[MovingView]] = []
 
     def __init__(
         self, bundle: Callable[[], Bundle | None], is_subject: Callable[[], bool] = lambda: True

@@ -28,7 +28,7 @@ class SubjectWatcher:
         on_use: Called before a cell that uses the cluster.
     """
 
-    _all: ClassVar[list["SubjectWatcher"]] = []
+    _all: ClassVar[list[SubjectWatcher]] = []
 
     def __init__(
         self,

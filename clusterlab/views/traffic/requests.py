@@ -62,7 +62,7 @@ class UserRequest:
     client: NodeId
     began_ms: float
     is_over: bool = False
-    attempts: list["Attempt"] = field(default_factory=list)
+    attempts: list[Attempt] = field(default_factory=list)
     ids: set[RequestId] = field(default_factory=set)
     """The ID of this request, and of those that tiers made for it."""
     calls: Counter[NodeId] = field(default_factory=Counter)

@@ -16,7 +16,7 @@ _Line: TypeAlias = tuple[str, str]
 
 class _Entry(NamedTuple):
     reply: _Line
-    after: dict[str, "_Entry"]
+    after: dict[str, _Entry]
     """If the reply asks for an input, the entry for each input that has been supplied."""
 
 

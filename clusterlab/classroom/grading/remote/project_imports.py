@@ -69,12 +69,12 @@ class Unavailable(ModuleType):
     is_importing = True
     """While the project is being imported, a call returns a placeholder instead of failing."""
 
-    def __getattr__(self, name: str) -> "Unavailable":
+    def __getattr__(self, name: str) -> Unavailable:
         if name.startswith("__"):
             raise AttributeError(name)
         return Unavailable(f"{self.__name__}.{name}")
 
-    def __call__(self, *_: Any, **__: Any) -> "Unavailable":
+    def __call__(self, *_: Any, **__: Any) -> Unavailable:
         """Raise NodeError, unless this only displays something or the project is loading."""
         if Unavailable.is_importing or is_display(self.__name__):
             return self

@@ -144,14 +144,14 @@ class SandboxedCode(Code):
         except NodeError as error:
             self.fail(str(error))
 
-    def new_node(self, node: "_Proxy") -> Any:
+    def new_node(self, node: _Proxy) -> Any:
         """Return the initial state of a node. It is cached, so every restart begins the same."""
         key = repr((node._class_name, node._settings()))
         if key not in self._new_nodes:
             self._new_nodes[key] = self._call("create", node._class_name, node._settings())
         return self._new_nodes[key]
 
-    def step(self, node: "_Proxy", src: NodeId | None, m: Message | None) -> Any:
+    def step(self, node: _Proxy, src: NodeId | None, m: Message | None) -> Any:
         """Run a step of a node in the sandbox, and return the reply."""
         instance, restore = self._running.get(node.id), None
         if instance is None or instance.node is not node:  # a restart or a copy

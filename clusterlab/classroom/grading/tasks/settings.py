@@ -24,7 +24,7 @@ class Settings(NamedTuple):
     source: str = ""
 
     @classmethod
-    def read(cls, path: Path) -> "Settings":
+    def read(cls, path: Path) -> Settings:
         """Read a settings file. Raises ScenarioError if that fails."""
         try:
             return cls(str(path.resolve()), decode_text(path.read_bytes()))

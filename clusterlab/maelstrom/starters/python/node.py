@@ -102,7 +102,7 @@ class Node:
 # You shouldn't need to change the rest of this file.
 
 _message_ids = itertools.count(1)
-_waiting: dict[int, "asyncio.Future[Body]"] = {}
+_waiting: dict[int, asyncio.Future[Body]] = {}
 
 
 async def _call(node: Node, work: Callable[[], Any], src: str = "", msg_id: Any = None) -> None:
