@@ -35,7 +35,7 @@ from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 
-PredicateResult: TypeAlias = "bool | str"
+type PredicateResult = bool | str
 """A predicate's result: True, False, or a string that explains the violation."""
 
 PropertyKind: TypeAlias = Literal["always", "step", "sometimes", "eventually"]

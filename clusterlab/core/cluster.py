@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from inspect import getattr_static
 from typing import Any, Literal, Self, cast
 
-from clusterlab.core import faults, reconfiguration, roster
+from clusterlab.core import faults, reconfiguration, rewinding, roster
 from clusterlab.core.arguments import example
 from clusterlab.core.control import Control
 from clusterlab.core.delays import Delay
@@ -207,7 +207,7 @@ class BaseCluster:
         Raises:
             ScenarioError: This cluster can't be rewound.
         """
-        return self._control.mark()
+        return rewinding.mark(self._control)
 
     @example("rewind(moment), after moment = cluster.mark()")
     def rewind(self, moment: Mark | float, *, keep_actions: bool | None = None) -> None:
@@ -227,7 +227,7 @@ class BaseCluster:
             ScenarioError: The moment is ambiguous or isn't in the cluster's past, or the cluster
                 can't go back to it.
         """
-        self._control.rewind(moment, keep_actions=keep_actions)
+        rewinding.rewind(self._control, moment, keep_actions=keep_actions)
 
     # --- faults ---
 
@@ -271,8 +271,8 @@ class BaseCluster:
                 if event.seq >= since and (event.node in clients) == is_for_client
             ]
 
-        if not injected():
-            self.apply(fault)
+        if not injected() and self.apply(fault) and not injected():
+            self.run_until(injected, what="the fault")  # a crash can wait for the next step
         if not (events := injected()):
             raise ScenarioError(
                 f"{fault!r} has no effect in the cluster's current state. Call recover() on the "
@@ -548,7 +548,7 @@ class BaseCluster:
         self._control.change(submit)
         return Submitted()
 
-    def _asked(self, key: str, client: NodeId, at: NodeId) -> NodeId:
+    def _client_or_server(self, key: str, client: NodeId, at: NodeId) -> NodeId:
         """Return the client or server that the arguments of `put` or `get` select."""
         if key in self.servers and client not in (DEFAULT_CLIENT, *self.clients, *self.servers):
             problem = (
@@ -580,12 +580,12 @@ class BaseCluster:
             at: The server to ask. The request comes from a client on that server's machine, which
                 follows a redirect to the leader, but can't cross a partition.
         """
-        self.invoke(self._asked(key, client, at), Put(key, value))
+        self.invoke(self._client_or_server(key, client, at), Put(key, value))
 
     @example("get('x', at='n1')")
     def get(self, key: str, client: NodeId = DEFAULT_CLIENT, *, at: NodeId = ANY_SERVER) -> Any:
         """Read the value of `key`, or None if it was never written. `put` explains `at`."""
-        return self.invoke(self._asked(key, client, at), Get(key))
+        return self.invoke(self._client_or_server(key, client, at), Get(key))
 
     @example("compare_and_set('x', 1, 2, at='n1')")
     def compare_and_set(
@@ -598,7 +598,9 @@ class BaseCluster:
         at: NodeId = ANY_SERVER,
     ) -> bool:
         """If `key` has the value `expected`, set it to `new`. Return True on success."""
-        return bool(self.invoke(self._asked(key, client, at), CompareAndSet(key, expected, new)))
+        return bool(
+            self.invoke(self._client_or_server(key, client, at), CompareAndSet(key, expected, new))
+        )
 
     # --- inspection ---
 
@@ -652,7 +654,8 @@ class BaseCluster:
     @example("status('n1'), or roles() for all servers")
     def status(self, node: NodeId) -> Mapping[str, Any]:
         """Return a node's latest `status()`, a possibly empty mapping with keys such as `role`."""
-        return self._ask(lambda engine: engine.status(_checked(engine, node)))
+        status = self._ask(lambda engine: engine.status(_checked(engine, node)))
+        return cast("Mapping[str, Any]", copy_value(dict(status)))  # the trace has the original
 
     def health(self, node: NodeId) -> Health:
         """Return "up", "paused" or "dead" (crashed) for a node."""

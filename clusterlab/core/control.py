@@ -7,13 +7,10 @@ which replaces its engine. So nobody keeps the engine. A caller passes a functio
 The kit's own views and tools get a cluster's control from `control_of`.
 """
 
-import math
-import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
-from numbers import Real
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from clusterlab.core import faults, requests, roster
 from clusterlab.core.engine import Engine, RewindableEngine
@@ -21,17 +18,26 @@ from clusterlab.core.errors import ClusterStopped, LimitReached, OperationUnknow
 from clusterlab.core.faults import Fault
 from clusterlab.core.healing import repairs
 from clusterlab.core.history import Returned
-from clusterlab.core.marks import Mark, Place
+from clusterlab.core.marks import Place
 from clusterlab.core.no_reply import no_reply_error
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.pacing import Demand, Pacing
 from clusterlab.core.snapshot import ClusterSnapshot
 
-type LookAhead = Callable[[Any, Callable[[Any], object], str, float], str | None]
+type Handle = Any
+"""The `BaseCluster` of a control. Its module imports this one, so it can't be named here."""
+type LookAhead = Callable[[Handle, Callable[[Handle], object], str, float], str | None]
 """A function that takes a cluster, a condition, its description and a time limit in ms.
 
 It returns the reason why the condition can't become true, or None if it might.
 """
+
+
+class _Recovery(NamedTuple):
+    """How many rewinds and events there had been at the last call of `recover`."""
+
+    rewinds: int
+    events: int
 
 
 class Control[E: Engine](ABC):
@@ -48,10 +54,10 @@ class Control[E: Engine](ABC):
 
     def __init__(self, engine: E, demand: Demand, rewind_lock: AbstractContextManager[Any]) -> None:
         self._engine = engine
-        self._rewind_lock = rewind_lock
+        self.rewind_lock = rewind_lock
         self.demand = demand
-        self.cluster: Callable[[], Any] = lambda: None
-        """A weak reference to the handle, because a cluster stops when the user lets go of it."""
+        self.cluster: Callable[[], Handle] = lambda: None
+        """A weak reference to the handle, which is None once the user has let go of the cluster."""
         self.make_client: requests.ClientFactory | None = None
         self.look_ahead: LookAhead | None = None
         """Predicts whether a wait can succeed; see `clusterlab.sim.lookahead`."""
@@ -59,7 +65,7 @@ class Control[E: Engine](ABC):
         """The nodes that are restarting, listed once for each caller that restarts them."""
         self._awaited: list[Message] = []
         self._stop_callbacks: list[Callable[[], None]] = []
-        self._recovery = (0, 0)  # the numbers of rewinds and of events at the last `recover`
+        self._recovery = _Recovery(rewinds=0, events=0)
 
     # --- The route to the engine ---
 
@@ -170,31 +176,24 @@ class Control[E: Engine](ABC):
         """Start a server or a client, unless an identical one exists."""
         roster.check_nodes([node])
         with self.between_rewinds():
-            engine = self._engine
-            if node.id not in engine.servers + engine.clients:
-                self.check_running()
-                (engine.add_server if is_server else engine.add_client)(node)
+            if roster.has_node(self._engine, node, is_server=is_server):
                 return
-            peers = engine.servers if is_server else engine.clients
-            known = (other for other in engine.initial_nodes() if other.id == node.id)
-            if node.id not in peers or not any(roster.is_same_node(o, node) for o in known):
-                raise ScenarioError(
-                    f"A different node with the ID {node.id} already exists. Give the "
-                    f"{'server' if is_server else 'client'} another ID."
-                )
+            self.check_running()
+            if is_server:
+                self._engine.add_server(node)
+            else:
+                self._engine.add_client(node)
 
     def receiver_of(self, name: NodeId, operation: Message) -> NodeId:
         """Return the node that gets an operation for `name`, after starting it if it is new."""
         with self.between_rewinds():
-            engine, make_client = self._engine, self.make_client
-            if engine.runs_nodes:
-                receiver = requests.receiver_of(engine, name, operation, make_client)
+            if self._engine.runs_nodes:
+                route = requests.route_for(self._engine, name, operation, self.make_client)
             else:
-                receiver = requests.client_of_programs(engine, name, make_client)
-            if isinstance(receiver, str):
-                return receiver
-            self.add_node(receiver, is_server=False)
-            return receiver.id
+                route = requests.route_to_programs(self._engine, name, self.make_client)
+            if route.new_client is not None:
+                self.add_node(route.new_client, is_server=False)
+            return route.receiver
 
     # --- Faults ---
 
@@ -215,15 +214,15 @@ class Control[E: Engine](ABC):
         def repair(engine: E) -> None:
             with self._starting(node for node in engine.servers if engine.health(node) == "dead"):
                 engine.repair(repairs(engine.servers, engine.health, engine.trace))
-            self._recovery = len(self.rewinds), len(engine.trace)
+            self._recovery = _Recovery(len(self.rewinds), len(engine.trace))
 
         self.change(repair)
 
     @property
     def recovered_at(self) -> int:
         """How many of the trace's events came before the last call of `recover`."""
-        rewind_count, events = self._recovery
-        return min([events, *(place.events for place in self.rewinds[rewind_count:])])
+        later_rewinds = self.rewinds[self._recovery.rewinds :]
+        return min([self._recovery.events, *(place.events for place in later_rewinds)])
 
     @contextmanager
     def _starting(self, nodes: Iterable[NodeId]) -> Iterator[None]:
@@ -234,7 +233,7 @@ class Control[E: Engine](ABC):
                 marks.callback(self.starting_nodes.remove, node)
             yield
 
-    # --- Going back in time ---
+    # --- Going back in time; see `rewinding.py` ---
 
     @property
     def can_rewind(self) -> bool:
@@ -246,44 +245,11 @@ class Control[E: Engine](ABC):
         """The places to which the cluster has gone back so far."""
         return self._engine.rewinds if isinstance(self._engine, RewindableEngine) else ()
 
-    def mark(self) -> Mark:
-        """See `BaseCluster.mark`."""
-        with self.between_rewinds():
-            engine = self._rewindable()
-            self.demand.require(is_required=True)
-            self._end_pause()
-            return Mark(weakref.ref(self), len(engine.rewinds), engine.present_place())
+    def rewindable_engine(self) -> RewindableEngine:
+        """Return the engine, or raise ScenarioError if it can't go back in time.
 
-    def rewind(self, moment: Mark | float, *, keep_actions: bool | None) -> None:
-        """See `BaseCluster.rewind`."""
-        with self._rewind_lock:
-            self._check_may_rewind()
-            if not isinstance(moment, Mark):
-                place = self._place_of_time(moment, keep_actions)
-            elif keep_actions is None:
-                place = moment.place_in(self, self.rewinds)
-            else:
-                raise ScenarioError("A mark is exact already, so remove keep_actions.")
-            was_required, rewinds = self.demand.is_required, self.rewinds
-            try:
-                self.demand.require(is_required=True)
-                self._go_back(place)
-            finally:
-                if self.rewinds is rewinds:
-                    self.demand.require(is_required=was_required)
-            self._end_pause()
-
-    def rewind_to_event(self, count: int, at_ms: float) -> None:
-        """Keep the first `count` events, and get as close to `at_ms` as the next event allows."""
-        with self._rewind_lock:
-            self._check_may_rewind()
-            engine = self._rewindable()
-            self._go_back(engine.place_after(min(count, len(engine.trace)), at_ms))
-
-    def _go_back(self, place: Place) -> None:
-        self._engine = cast("E", self._rewindable().resumed_at(place, self._check_may_rewind))
-
-    def _rewindable(self) -> RewindableEngine:
+        The caller must hold `rewind_lock`, or be inside `between_rewinds`.
+        """
         self.check_running()
         if isinstance(self._engine, RewindableEngine) and self._engine.can_rewind:
             return self._engine
@@ -292,35 +258,17 @@ class Control[E: Engine](ABC):
             "record=False."
         )
 
-    def _check_may_rewind(self) -> None:
-        self._rewindable()
-        for operation in self._awaited[:1]:
+    def check_nothing_in_progress(self) -> None:
+        """Raise ScenarioError if a call is in progress that a rewind would leave hanging."""
+        if (operation := next(iter(self._awaited), None)) is not None:
             raise ScenarioError(
                 f"A cell is waiting for the result of {operation!r}. Rewind after the cell has "
                 "finished."
             )
-        for node in self.starting_nodes[:1]:
+        if node := next(iter(self.starting_nodes), None):
             raise ScenarioError(f"{node} is starting. Rewind after it has started.")
 
-    def _place_of_time(self, at_ms: float, keep_actions: bool | None) -> Place:
-        engine = self._rewindable()
-        if not isinstance(at_ms, Real) or not 0 <= at_ms <= engine.now_ms:
-            raise ScenarioError(
-                f"rewind({at_ms!r}) needs the result of cluster.mark(), or a time between 0 and "
-                f"the present, {math.floor(engine.now_ms):,} ms."
-            )
-        before, after = engine.places_at(at_ms)
-        if before != after and keep_actions is None:
-            raise ScenarioError(
-                f"rewind({at_ms}) is ambiguous, because a fault, an operation or a new node has "
-                "exactly that time. Add keep_actions=False to undo all such actions, or "
-                "keep_actions=True to keep them. To name a moment exactly, write "
-                "`moment = cluster.mark()` at that point, and later `cluster.rewind(moment)`."
-            )
-        return after if keep_actions else before
-
-    def _end_pause(self) -> None:
-        """Let the next call move the clock, which stands still anyway, without a view's Resume."""
-        if (pacer := self.pacer) is not None and pacer.is_paused:
-            pacer.is_paused = False
-            pacer.release()
+    def go_back(self, place: Place) -> None:
+        """Replace the engine by one that continues from a place. Hold `rewind_lock` for this."""
+        resumed = self.rewindable_engine().resumed_at(place, self.check_nothing_in_progress)
+        self._engine = cast("E", resumed)

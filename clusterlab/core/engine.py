@@ -1,8 +1,8 @@
 """The interface between a cluster and whatever runs its nodes.
 
 A user holds a `BaseCluster` (`cluster.py`), which checks the arguments of each call. It passes them
-to its `Control` (`control.py`), which lets one call at a time through to the `Engine`. So an engine
-can trust its arguments, and needs no thought about rewinds in other threads.
+to its `Control` (`control.py`), which lets them through to the `Engine`, but never during a rewind.
+So an engine can trust its arguments. Several threads may still call it at once.
 """
 
 from abc import ABC, abstractmethod

@@ -3,6 +3,7 @@
 import warnings
 from collections.abc import Callable
 from string import digits
+from typing import NamedTuple
 
 from clusterlab.core import routing
 from clusterlab.core.arguments import type_problem
@@ -20,10 +21,23 @@ type ClientFactory = Callable[[NodeId, tuple[NodeId, ...]], Node]
 """Creates a client node from its ID and the IDs of the servers."""
 
 
-def receiver_of(
+class Route(NamedTuple):
+    """How an operation enters a cluster."""
+
+    receiver: NodeId
+    """The node that gets the operation."""
+    new_client: Node | None = None
+    """That node, if it has to be started first."""
+
+
+def route_for(
     roster: Roster, name: NodeId, operation: Message, make_client: ClientFactory | None
-) -> NodeId | Node:
-    """Return the ID of the node that gets an operation for `name`, or a client to start for it.
+) -> Route:
+    """Return the route of an operation that a user has addressed to `name`.
+
+    - A node that takes such operations itself, such as a client or a proposer, gets it directly.
+    - Any other server gets it through a client on its own machine.
+    - An unknown name becomes a new client of all the servers.
 
     Raises:
         ScenarioError: No node can take the operation.
@@ -32,32 +46,32 @@ def receiver_of(
     routing.check_operation(operation)
     if isinstance(operation, AdminOperation):
         _check_administration(operation, roster.servers)
-    asked = next((node for node in roster.initial_nodes() if node.id == name), None)
-    if asked is not None and routing.takes(asked, operation):
-        routing.check_servers_of(asked, known)
-        return name
+    addressee = next((node for node in roster.initial_nodes() if node.id == name), None)
+    if addressee is not None and routing.takes(addressee, operation):
+        routing.check_servers_of(addressee, known)
+        return Route(name)
+
     servers = initial_servers(roster)
-    if name in roster.clients or make_client is None or routing.required_cluster(operation):
-        raise routing.refusal(operation, asked, servers)
-    if asked is None:
-        return _new_client(name, operation, servers, make_client)
-    client = make_client(LOCAL_CLIENT + name, (name,))
-    if not routing.serves(asked, client) or asked.is_auxiliary_node:
-        raise routing.refusal(operation, asked, servers)
-    return client.id if client.id in roster.clients else client
+    may_use_client = name not in roster.clients and not routing.required_cluster(operation)
+    if make_client is None or not may_use_client:
+        raise routing.refusal(operation, addressee, servers)
+    if addressee is None:
+        client = _client_of_all(name, operation, servers, make_client)
+    else:
+        client = _local_client(addressee, operation, servers, make_client)
+    return Route(client.id, None if client.id in roster.clients else client)
+
+
+def route_to_programs(roster: Roster, name: NodeId, make_client: ClientFactory | None) -> Route:
+    """Like `route_for`, for servers that are other programs, and so declare nothing."""
+    if name in _known_names(roster, name, make_client) or make_client is None:
+        return Route(name)
+    return Route(name, make_client(name, roster.servers))
 
 
 def check_request(roster: Roster, name: NodeId, operation: Message) -> None:
     """Raise ScenarioError unless this node exists, and takes the operation without a client."""
-    receiver_of(roster, name, operation, None)
-
-
-def client_of_programs(
-    roster: Roster, name: NodeId, make_client: ClientFactory | None
-) -> NodeId | Node:
-    """Like `receiver_of`, for servers that are other programs, and so declare nothing."""
-    is_known = name in _known_names(roster, name, make_client)
-    return name if is_known or make_client is None else make_client(name, roster.servers)
+    route_for(roster, name, operation, make_client=None)
 
 
 def _known_names(
@@ -72,7 +86,17 @@ def _known_names(
     return known
 
 
-def _new_client(
+def _local_client(
+    server: Node, operation: Message, servers: list[Node], make_client: ClientFactory
+) -> Node:
+    """Create the client on a server's machine, which shares that server's side of a partition."""
+    client = make_client(LOCAL_CLIENT + server.id, (server.id,))
+    if server.is_auxiliary_node or not routing.serves(server, client):
+        raise routing.refusal(operation, server, servers)
+    return client
+
+
+def _client_of_all(
     name: NodeId, operation: Message, servers: list[Node], make_client: ClientFactory
 ) -> Node:
     """Create a client of the servers that can serve it."""
@@ -81,7 +105,8 @@ def _new_client(
     usable = tuple(server.id for server in servers if routing.serves(server, client))
     if not usable:
         raise routing.refusal(operation, None, servers)
-    if name.lower().rstrip(digits) == "n" and "n1" in names:
+    looks_like_a_server = name.lower().rstrip(digits) == "n" and "n1" in names
+    if looks_like_a_server:
         warnings.warn(
             f"There is no server {name}, so {name} is a new client.",
             skip_file_prefixes=PACKAGE_FILES,

@@ -25,11 +25,12 @@ def leader_among(
     if not claiming:
         _warn_about_enum_leaders(statuses.values())
         return None
-    return max(
-        (node for node in claiming if health(node) == "up"),
-        key=lambda node: (statuses[node].get("epoch", 0), statuses[node].get("ballot", ())),
-        default=None,
-    )
+
+    def rank(node: NodeId) -> tuple[Any, Any]:
+        """Two leaders of Paxos can have the same round, and then the whole ballot decides."""
+        return statuses[node].get("epoch") or 0, statuses[node].get("ballot") or ()
+
+    return max((node for node in claiming if health(node) == "up"), key=rank, default=None)
 
 
 def _warn_about_enum_leaders(statuses: Iterable[Mapping[str, Any]]) -> None:

@@ -69,7 +69,25 @@ def check_nodes(nodes: list[Node]) -> None:
         raise ScenarioError("A cluster needs at least one node. Pass a list of Node objects.")
 
 
-def is_same_node(first: Node, second: Node) -> bool:
+def has_node(roster: Roster, node: Node, *, is_server: bool) -> bool:
+    """Whether an identical server or client exists, as it does when a cell runs again.
+
+    Raises:
+        ScenarioError: A different node has the same ID.
+    """
+    if node.id not in roster.servers + roster.clients:
+        return False
+    has_same_role = node.id in (roster.servers if is_server else roster.clients)
+    namesakes = (other for other in roster.initial_nodes() if other.id == node.id)
+    if has_same_role and any(_is_same_node(other, node) for other in namesakes):
+        return True
+    raise ScenarioError(
+        f"A different node with the ID {node.id} already exists. Give the "
+        f"{'server' if is_server else 'client'} another ID."
+    )
+
+
+def _is_same_node(first: Node, second: Node) -> bool:
     """Whether two nodes have the same class name and configuration.
 
     Classes are compared by name because rerunning a notebook cell redefines them.

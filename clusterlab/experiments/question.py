@@ -30,11 +30,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Any, NotRequired, TypeAlias, TypedDict, final
+from typing import Any, NotRequired, TypedDict, final
 
 from clusterlab.core.files.content import content_error, load, require_one_of
 
-Seen: TypeAlias = "Callable[[Any], int | None]"
+type Seen = Callable[[Any], int | None]
 """A function that returns the index of the option that matches a run, or None if none does."""
 START_OVER = "To try again, run the cell that starts this cluster, and continue from there."
 _REASON = re.compile(r",? because |, (?:since|so|as|until|which|whose|according to) |[:.] (?!\d)")

@@ -55,7 +55,8 @@ class CrashLosses(Observer):
         rate = random.choice(self._rates)
         has_later: set[NodeId] = set()
         for entry in sorted((*world.queue.messages(), *world.queue.held.values()), reverse=True):
-            if entry.channel is None or not entry.channel.src == host.id != entry.host.id:
+            is_from_host = entry.channel is not None and entry.channel.src == host.id
+            if not is_from_host or entry.host is host:
                 continue
             if entry.host.id not in has_later and random.random() < rate:
                 world.lose(entry)

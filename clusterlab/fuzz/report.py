@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import combinations
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.model.faults import LASTING_PHRASES
@@ -76,7 +76,7 @@ class Progress(NamedTuple):
         return f"{self.seeds:,} of {self.seeds_max:,} seeds, {failures}, {_format_rate(speed)}"
 
 
-ProgressHook: TypeAlias = "Callable[[Progress], None] | Literal[True] | None"
+type ProgressHook = Callable[[Progress], None] | Literal[True] | None
 
 
 class ViolationSummary(NamedTuple):

@@ -48,7 +48,7 @@ RELAXED_EVERY = 3
 """While the search makes no progress, the relaxed search gets one in this many turns."""
 _NOT_SELECTED = -1
 
-_Path: TypeAlias = "tuple[_Path, int] | None"
+type _Path = tuple[_Path, int] | None
 """The moves that led to a configuration, newest first. Each move is an index into `_spans`."""
 
 _Configuration: TypeAlias = tuple[int, int, int, int, int, _Path]

@@ -40,7 +40,7 @@ OPERATIONS_MAX = 10_000
 The limit is needed because the search takes quadratic time.
 """
 
-_Path: TypeAlias = "tuple[_Path, int] | None"
+type _Path = tuple[_Path, int] | None
 _Value: TypeAlias = tuple[Hashable, Hashable]
 """A register (its key) and its value."""
 

@@ -40,7 +40,7 @@ class Edge(NamedTuple):
     by: Span | None = None
 
 
-Cycle: TypeAlias = "list[tuple[Edge, tuple[Operation, ...]]]"
+type Cycle = list[tuple[Edge, tuple[Operation, ...]]]
 """A list of edges, each paired with the operations that justify the edge."""
 
 

@@ -21,7 +21,7 @@ import sqlite3
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple, Self, TypeAlias
+from typing import Any, NamedTuple, Self
 from zlib import crc32
 
 from clusterlab.core.faults import Damaged, DiskFault
@@ -33,13 +33,13 @@ CHECKPOINT_LIMIT_S = 2.0
 NEXT = -1
 """The position of a patch, which is stored after the field's value and its earlier patches."""
 
-EncodedSave: TypeAlias = "list[tuple[str, int, int | None, bytes]]"
+type EncodedSave = list[tuple[str, int, int | None, bytes]]
 """The encoded changes in a Save.
 
 Each change consists of the field, position, length and pickle. The length is None unless the field
 is a tuple. The position of a patch is NEXT.
 """
-Row: TypeAlias = "tuple[str, int | None, int, bytes, int]"
+type Row = tuple[str, int | None, int, bytes, int]
 """The field, length, skip, value and crc columns of a row in the `saved` table."""
 
 _SCHEMA = """

@@ -7,9 +7,9 @@ driver therefore waits for ordinary Python futures instead.
 
 from collections.abc import Iterable
 from concurrent import futures
-from typing import Any, TypeAlias
+from typing import Any
 
-Reply: TypeAlias = "futures.Future[Any]"
+type Reply = futures.Future[Any]
 
 
 class NoReplyError(Exception):

@@ -33,7 +33,7 @@ from contextvars import ContextVar
 from copy import copy
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Protocol, TypeAlias, cast
+from typing import Any, Protocol, cast
 
 from clusterlab._runtime import process_table, temporary
 from clusterlab._runtime.context import Context, dumps_for_tasks
@@ -78,7 +78,7 @@ is_optional = ContextVar("is_optional", default=False)
 """Whether the caller will continue in the simulator if Ray fails."""
 
 Progress = Callable[[str], None]
-Jobs: TypeAlias = "queue.SimpleQueue[tuple[Callable[[], None], Future[None]]]"
+type Jobs = queue.SimpleQueue[tuple[Callable[[], None], Future[None]]]
 
 
 class _Stoppable(Protocol):

@@ -13,12 +13,13 @@ from clusterlab.sim.event_queue import Scheduled
 from clusterlab.sim.world import World
 
 
-def deliver(world: World, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
-    """Deliver a link's oldest message, or its oldest of a class, and return the first event."""
+def deliver(world: World, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent | None:
+    """Deliver a link's oldest message, or its oldest of a class, and return its event, if any."""
     check_not_paused(world, dst)
     before = len(world.trace)
     world.take(_oldest_message(world, src, dst, message))
-    return world.trace[min(before, len(world.trace) - 1)]
+    events = world.trace.events[before : before + 1]
+    return next((event for event in events if event.kind in ("deliver", "drop")), None)
 
 
 def drop(world: World, src: NodeId, dst: NodeId, message: str | Message | None = None) -> None:

@@ -25,7 +25,7 @@ from clusterlab.sim.world import World
 
 
 class SimEngine(RewindableEngine):
-    """Runs a world. Every change from outside goes through `do`, which is how it gets repeated.
+    """Runs a world. Every change from outside goes through `record_input`.
 
     Args:
         world: The world.
@@ -87,7 +87,7 @@ class SimEngine(RewindableEngine):
 
     # --- Changes from outside ---
 
-    def do[T](self, change: Callable[[World], T]) -> T:
+    def record_input[T](self, change: Callable[[World], T]) -> T:
         """Change the world, and keep the function, so that a rewind can call it again."""
         world = self.world
         before = world.now_ms, world.queue.position, len(world.trace)
@@ -98,31 +98,31 @@ class SimEngine(RewindableEngine):
 
     @override
     def apply(self, fault: Fault) -> bool:
-        return self.do(lambda world: world.apply_one(fault))
+        return self.record_input(lambda world: world.apply_one(fault))
 
     @override
     def repair(self, repairs: Iterable[Fault]) -> None:
-        self.do(World.cancel_pending_kills)
+        self.record_input(World.cancel_pending_kills)
         super().repair(repairs)
 
     @override
     def add_client(self, node: Node) -> None:
         kept = node.copy()
-        self.do(lambda world: world.add_client(kept))
+        self.record_input(lambda world: world.add_client(kept))
 
     @override
     def add_server(self, node: Node) -> None:
         kept = node.copy()
-        self.do(lambda world: world.add_server(kept))
+        self.record_input(lambda world: world.add_server(kept))
 
     @override
     def submit(self, node: NodeId, operation: Message) -> Call:
         kept = sealed(Invoke(operation)).operation
-        return self.do(lambda world: world.submit(node, kept))
+        return self.record_input(lambda world: world.submit(node, kept))
 
     @override
     def fire(self, node: NodeId, timer: str | None) -> None:
-        self.do(lambda world: by_hand.fire(world, node, timer))
+        self.record_input(lambda world: by_hand.fire(world, node, timer))
 
     # --- Time ---
 
@@ -146,6 +146,22 @@ class SimEngine(RewindableEngine):
                 self.advance(end_ms, CHECKPOINT_INTERVAL)
         self.world.advance_to(end_ms)
 
+    def step_until(self, condition: Callable[[], bool], stop_ms: float, end_ms: float) -> bool:
+        """Take one step after another, and return True as soon as `condition()` is true.
+
+        Args:
+            condition: Evaluated after each step.
+            stop_ms: The time at which to give up for now, and return False.
+            end_ms: The deadline of the whole wait, at which only one more step is taken.
+        """
+        world = self.world
+        while world.now_ms < end_ms and world.is_due(stop_ms):
+            self.advance(end_ms, steps_max=1)
+            if condition():
+                return True
+        world.now_ms = max(world.now_ms, stop_ms)
+        return False
+
     # --- Going back in time ---
 
     @override
@@ -156,6 +172,7 @@ class SimEngine(RewindableEngine):
     @override
     def place_after(self, count: int, at_ms: float) -> Place:
         time_of = self.trace.time_of
+        # The time must lie between those of the last event that is kept and the first that isn't.
         at_ms = min(at_ms, time_of(count) if count < len(self.trace) else self.now_ms)
         at_ms = max(at_ms, time_of(count - 1) if count else 0.0)
         inputs = bisect_left(self.journal, True, key=lambda one: not one.precedes(count, at_ms))

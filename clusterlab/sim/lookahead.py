@@ -14,7 +14,17 @@ from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ClusterlabError, is_built_in
-from clusterlab.core.faults import Fault, Heal, Isolate, Kill, Link, Partition, Pause, Restart
+from clusterlab.core.faults import (
+    Fault,
+    Heal,
+    Isolate,
+    Kill,
+    Link,
+    Partition,
+    Pause,
+    Restart,
+    Resume,
+)
 from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.sim.simulation import Simulation, simulation_around
@@ -45,7 +55,8 @@ def look_ahead(
     if forecast.holds() is not False or not forecast.reads or forecast.waits_for_fault():
         return None
     working = (advice for advice, faults in _fixes(cluster, snapshot) if forecast.holds(*faults))
-    advice = next(working, "Start a new cluster")
+    last_resort = "Try resuming the paused nodes" if snapshot.paused else "Start a new cluster"
+    advice = next(working, last_resort)
     cause = " and ".join(_active_faults(snapshot)) or "Every node is up and reachable"
     if re.search(r"\bleader\b", what):
         if not any("role" in cluster.status(node) for node in cluster.servers):
@@ -152,7 +163,9 @@ def _fixes(
     for node in crashed:
         yield f'Restart {node} with `{name}.restart("{node}")`', (Restart(node),)
     for node in paused:
-        yield f'Resume {node} with `{name}.resume("{node}")`', (Kill(node), Restart(node))
+        # A live cluster's snapshot has only the disk of a paused node, which a restart brings back.
+        for faults in ((Resume(node),), (Kill(node), Restart(node))):
+            yield f'Resume {node} with `{name}.resume("{node}")`', faults
     if snapshot.faults:
         yield f"Heal the network with `{name}.heal()`", (Heal(),)
     recover = (Heal(), *map(Kill, paused), *map(Restart, [*crashed, *paused]))

@@ -1,12 +1,18 @@
 """The simulator's `Control`: the lock, the calls that wait, and playback in real time.
 
-Normally, a call such as `run` moves the time itself, as fast as it can. During playback, a
-background thread moves it (`pace.py`), and the call only waits.
+Virtual time moves in one of three ways, which all give the same events:
+
+| mode | when | who moves the time |
+|---|---|---|
+| full speed | by default | the waiting call, such as `run` |
+| slow motion | if `slow_motion` is set | the waiting call, which sleeps in between |
+| playback | while there is a `pacer` | a background thread (`pace.py`); the call only waits |
 """
 
 import math
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
+from dataclasses import dataclass
 from typing import Any, override
 
 from clusterlab._runtime.locks import RLock
@@ -28,6 +34,15 @@ IDLE_EVENTS_MAX = 200_000
 
 The trace keeps every event, so a forgotten notebook would otherwise use up all memory.
 """
+
+
+@dataclass
+class _Goal:
+    """What a call waits for. Once the condition has been true, the goal stays met."""
+
+    condition: Callable[[], bool]
+    end_ms: float
+    is_met: bool = False
 
 
 class Player(Control[SimEngine]):
@@ -58,8 +73,8 @@ class Player(Control[SimEngine]):
         return self.lock
 
     @override
-    def _go_back(self, place: Place) -> None:
-        super()._go_back(place)
+    def go_back(self, place: Place) -> None:
+        super().go_back(place)
         self._used_at_count = len(self._engine.trace)
         if self._pacer is not None and self._pacer.failed:  # the error is now in the future
             self.start_pacer(self._pacer.speed)
@@ -80,18 +95,17 @@ class Player(Control[SimEngine]):
 
     @override
     def run_to(self, until_ms: float) -> None:
-        with Wait(self, f"{until_ms - self._engine.now_ms:,.0f} ms of cluster time") as wait:
-            if self._wait_during_playback(lambda: False, until_ms, wait) is not None:
+        with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
+            if self._wait_for_playback(_Goal(lambda: False, until_ms), wait):
                 return
-        now_ms = self._engine.now_ms
         if self.slow_motion is not None:
-            for stop_ms in self.slow_motion.stops(now_ms, until_ms):
+            for stop_ms in self.slow_motion.stops(self.now_ms, until_ms):
                 self.advance_to(stop_ms)
-        elif until_ms - now_ms < PROGRESS_MS_MIN:
+        elif until_ms - self.now_ms < PROGRESS_MS_MIN:
             self.advance_to(until_ms)
         else:
             with self.lock, no_garbage_collection():
-                for stop_ms in with_progress(now_ms, until_ms):
+                for stop_ms in with_progress(self.now_ms, until_ms):
                     self.advance_to(stop_ms)
 
     def advance_to(self, end_ms: float) -> None:
@@ -118,70 +132,71 @@ class Player(Control[SimEngine]):
 
     def _wait_until(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
         """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
-        now_ms = self._engine.now_ms
-        end_ms = now_ms + limit_ms
-        if (is_met := self._wait_during_playback(condition, end_ms, wait)) is not None:
-            return is_met
+        goal = _Goal(condition, self.now_ms + limit_ms)
+        if self._wait_for_playback(goal, wait):
+            return goal.is_met
         self.check_running()
-        with self.lock:
-            if condition():
-                return True
-        for stop_ms in self.slow_motion.stops(now_ms, end_ms) if self.slow_motion else (end_ms,):
+        if self._check(goal):
+            return True
+        slow_motion = self.slow_motion
+        for stop_ms in (
+            slow_motion.stops(self.now_ms, goal.end_ms) if slow_motion else [goal.end_ms]
+        ):
             with self.lock, no_garbage_collection():
-                while self._engine.now_ms < end_ms and self._engine.world.is_due(stop_ms):
-                    self._engine.advance(end_ms, steps_max=1)
-                    if condition():
-                        return True
-                self._engine.world.now_ms = max(self._engine.now_ms, stop_ms)
+                if self._engine.step_until(condition, stop_ms, goal.end_ms):
+                    return True
+        return self._check(goal)  # the condition may depend on the time
+
+    def _check(self, goal: _Goal) -> bool:
+        """Evaluate a goal's condition between two steps, unless it has been met already."""
         with self.lock:
-            return condition()  # the condition may depend on the time
+            was_in_condition, self._is_in_condition = self._is_in_condition, True
+            try:
+                goal.is_met = goal.is_met or goal.condition()
+            finally:
+                self._is_in_condition = was_in_condition
+            return goal.is_met
 
-    def _wait_during_playback(
-        self, condition: Callable[[], bool], end_ms: float, wait: Wait
-    ) -> bool | None:
-        """During playback, wait for a condition, and return whether it held by `end_ms`.
+    def _wait_for_playback(self, goal: _Goal, wait: Wait) -> bool:
+        """Wait until playback has met a goal or reached its deadline.
 
-        Return None if playback isn't running, so that the caller has to advance the time. If an
-        event raises an exception, playback stops and the exception is raised here.
+        Return False if there is no playback, or if it ends first. The caller then moves the time.
         """
-        is_met = False
+        ended = None
+        while (pacer := self._pacer_to_wait_for()) is not None and pacer is not ended:
+            if self._wait_for_pacer(pacer, goal, wait):
+                return True
+            ended = pacer  # a change of speed has replaced it, or playback has been halted
+        return False
 
-        def is_done() -> bool:
-            nonlocal is_met
+    def _pacer_to_wait_for(self) -> SimulationPacer | None:
+        """Return the pacer, except to a condition that waits, since that one holds up playback."""
+        with self.lock:
+            return None if self._is_in_condition else self._pacer
+
+    def _wait_for_pacer(self, pacer: SimulationPacer, goal: _Goal, wait: Wait) -> bool:
+        """Like `_wait_for_playback`, for one pacer. A node's error ends playback, and is raised."""
+
+        def is_over() -> bool:
             with self.lock:
-                try:
-                    self._is_in_condition = True
-                    is_met = is_met or condition()
-                finally:
-                    self._is_in_condition = False
-                return is_met or self._engine.now_ms >= end_ms
+                return self._check(goal) or self.now_ms >= goal.end_ms
 
         def needs_no_time() -> bool:
-            """Tell playback whether this call has stopped asking for time."""
             with suppress(Exception):  # the caller's own thread gets the same error
-                is_done()
-                return is_met
+                return self._check(goal)
             return True
 
         def poll() -> None:
             self._used_at_count = len(self._engine.trace)
             wait.poll()
 
-        ended = None
-        while True:
-            with self.lock:  # a change of speed replaces the pacer
-                pacer = None if self._is_in_condition else self._pacer
-            if pacer is None or pacer is ended:
-                return None
-            try:
-                with self.demand.waiting(end_ms, needs_no_time):
-                    if pacer.wait(is_done, poll):
-                        return is_met
-            except Exception:
-                if self._pacer is pacer and pacer.failed:
-                    self.halt()
-                raise
-            ended = pacer
+        try:
+            with self.demand.waiting(goal.end_ms, needs_no_time):
+                return pacer.wait(is_over, poll)
+        except Exception:
+            if self._pacer is pacer and pacer.failed:
+                self.halt()
+            raise
 
     # --- Playback ---
 

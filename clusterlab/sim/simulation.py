@@ -125,7 +125,7 @@ class Simulation(BaseCluster):
             return world.in_flight(), timers
 
     @example("deliver('n1', 'n2', 'RequestVote')")
-    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent:
+    def deliver(self, src: NodeId, dst: NodeId, message: str | None = None) -> AnyEvent | None:
         """Deliver the oldest in-flight message from `src` to `dst` now.
 
         No time passes. Partitions and blocked links still apply.
@@ -137,7 +137,8 @@ class Simulation(BaseCluster):
                 considered.
 
         Returns:
-            The `deliver` event, or a `drop` event if the message couldn't be delivered.
+            The `deliver` event, or a `drop` event if the message couldn't be delivered. With
+            `record=False`, a delivery has no event.
 
         Raises:
             ScenarioError: No such message is in flight, or `dst` is paused.
@@ -159,7 +160,7 @@ class Simulation(BaseCluster):
         self._do(lambda world: by_hand.drop(world, src, dst, message))
 
     def _do[T](self, change: Callable[[World], T]) -> T:
-        return self._control.change(lambda engine: engine.do(change))
+        return self._control.change(lambda engine: engine.record_input(change))
 
 
 def player_of(simulation: Simulation) -> Player:

@@ -1,4 +1,9 @@
-"""Converts between a `World` and a `ClusterSnapshot`, which any engine can produce."""
+"""Converts between a `World` and a `ClusterSnapshot`, which any engine can produce.
+
+Unlike `World.copy`, a snapshot has only what a real cluster could report, and its nodes can be
+replaced before it is resumed. It leaves out the random numbers, the operations that are yet to
+reach their nodes, and the state of disk faults. Network faults begin again when it is resumed.
+"""
 
 from typing import cast
 
@@ -8,6 +13,7 @@ from clusterlab.core.node import WORLD, NodeId
 from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
 from clusterlab.core.trace_events import StateData, fault_of
 from clusterlab.core.values import copy_value
+from clusterlab.sim.event_queue import Scheduled
 from clusterlab.sim.world import World
 
 
@@ -16,12 +22,6 @@ def snapshot_of(world: World) -> ClusterSnapshot | None:
     hosts = world.hosts
     if any(host.crash_after is not None for host in hosts.values()):
         return None
-    timers, messages = [], []
-    for due_ms, _, host, channel, m, cause, _ in world.pending():
-        if channel is None:
-            timers.append(PendingTimer(host.id, m, due_ms, cause or 0))
-        elif channel.src != WORLD:
-            messages.append(InFlight(channel.src, host.id, m, due_ms, cause))
     return ClusterSnapshot(
         now_ms=world.now_ms,
         servers=[hosts[name].node.copy() for name in world.servers],
@@ -29,14 +29,33 @@ def snapshot_of(world: World) -> ClusterSnapshot | None:
         disks={name: host.read_disk() for name, host in hosts.items()},
         dead=frozenset(name for name in hosts if world.health(name) == "dead"),
         paused=frozenset(name for name in hosts if world.health(name) == "paused"),
-        in_flight=messages,
-        timers=timers,
+        in_flight=_messages(world),
+        timers=_timers(world),
         clocks={name: host.clock for name, host in hosts.items()},
         faults=tuple(world.links.switch.faults),
         statuses=cast("dict[NodeId, StateData]", dict(world.statuses)),
         events=list(world.trace.events),
         choices=world.trace.choices_before(len(world.trace)),
     )
+
+
+def _messages(world: World) -> list[InFlight]:
+    """List the messages between nodes, including those that are held or wait at a paused node."""
+    return [
+        InFlight(channel.src, host.id, msg, due_ms, cause)
+        for due_ms, _, host, channel, msg, cause, _ in world.undelivered()
+        if channel is not None and channel.src != WORLD
+    ]
+
+
+def _timers(world: World) -> list[PendingTimer]:
+    """List the pending timers, including those that have come due at a paused node."""
+    overdue = (Scheduled(*entry) for host in world.hosts.values() for entry in host.missed)
+    return [
+        PendingTimer(entry.host.id, entry.payload, entry.due_ms, entry.cause or 0)
+        for entry in (*overdue, *world.pending())
+        if entry.channel is None
+    ]
 
 
 def world_from(

@@ -12,11 +12,15 @@ Users go through a `Simulation`, which checks them.
 This is how a message gets from `send` to its handler:
 
 1. A handler's call of `self.send` only adds a `Send` effect to the list that the step returns.
-2. `_run_step` performs that effect. `_send` asks the link for a delay, and `_schedule` queues the
-   message with the time at which it is due.
-3. `advance` pops the earliest entry from the queue, and moves the time to that moment.
-4. `arrive` drops the message if its link or its receiver is down. Otherwise, `_run_step` calls the
-   receiver's handler, and the cycle begins again.
+2. `_run_step` performs that effect: it draws a delay, and `_schedule` queues the message with the
+   time at which it is due.
+3. `advance` pops the earliest entry from the queue, and moves the time to that moment. If the
+   receiver is paused, the entry waits on its host.
+4. `_run_step` passes the message to `handle_event`, which calls the receiver's handler.
+
+That is the fast path, for a link whose `Channel` has cached that it has no faults. On any other
+link, `_send` asks the network's `Switch` what becomes of the message, and `arrive` checks again
+whether the link and the receiver are up.
 """
 
 from collections.abc import Callable, Iterable, Mapping

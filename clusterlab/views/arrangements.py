@@ -21,7 +21,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.views.palette import Point
 
 Regions: TypeAlias = Mapping[str, Sequence[NodeId]]
-LayoutName: TypeAlias = "str | Regions"
+type LayoutName = str | Regions
 Part: TypeAlias = Literal["details", "diagram", "tools", "state"]
 """The collapsible parts of a view."""
 

@@ -206,7 +206,7 @@ def test_every_cassandra_replica_draws_the_losing_timestamp():
     game = _play("cassandra", "ALL", CLOCK_AHEAD)
     assert TIMESTAMPS in game.position()["explanation"]
     for node in game.cluster.servers:
-        assert item_notes(game.cluster.node(node)) == {"Bob": "at 1.2 s", "Cy ignored": "at 0.4 s"}
+        assert item_notes(game._world.node(node)) == {"Bob": "at 1.2 s", "Cy ignored": "at 0.4 s"}
 
 
 def test_the_shop_finds_the_new_redis_master():

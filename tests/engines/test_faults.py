@@ -12,10 +12,13 @@ import pytest
 
 from clusterlab import (
     Cluster,
+    Faults,
+    Message,
     Model,
     Network,
     Node,
     NodeError,
+    Timer,
     Trace,
     always,
     durable,
@@ -30,6 +33,7 @@ from clusterlab.fuzz import play_scenario, run_seed, shrink_run
 from clusterlab.fuzz.nemesis import ALL_FAULT_TYPES, draw_disk_corruption, draw_schedule
 from clusterlab.replay.reconstruct import Reconstruction
 from clusterlab.replay.replay import replay
+from clusterlab.sim.world import World
 from clusterlab.views.records import record
 from clusterlab.views.state import State
 from tests.engines.counting import Count, Fail, pair
@@ -116,6 +120,47 @@ def test_a_menu_offers_the_fault(cls):
     source = (ROOT / "clusterlab/views/js/topology/menu_items.js").read_text("utf-8")
     is_offered = f'"{cls.kind.removesuffix("_message")}"' in source
     assert is_offered != (cls.kind in NOT_IN_A_MENU)
+
+
+def run_with(fault=None):
+    """Return the events of a run in which all links have been used before the fault comes."""
+    world = World([Chatter("a", peer="b"), Chatter("b", peer="a")])
+    world.advance_to(100)
+    if fault is not None:
+        world.apply(fault)
+    world.advance_to(1_000)
+    return [(e.at_ms, e.node, e.kind) for e in world.trace if e.kind not in faults.FAULT_CLASSES]
+
+
+class Chat(Timer):
+    pass
+
+
+class Hello(Message):
+    pass
+
+
+class Chatter(Node):
+    peer: str
+
+    def on_start(self):
+        self.set_timer(Chat(), 10)
+
+    def on_chat(self, t):
+        self.send(self.peer, Hello())
+        self.on_start()
+
+    def on_hello(self, src, m):
+        pass
+
+
+@pytest.mark.parametrize("cls", [cls for cls in CLASSES if issubclass(cls, faults.LinkFault)])
+def test_a_link_fault_changes_the_run_and_is_kept_off_reliable_links_if_it_loses_messages(cls):
+    events = run_with(example_of(cls))
+    assert events != run_with(), "Make `Switch.link` leave the link out of `healthy_delays`."
+    is_lossy = any(kind in ("drop", "duplicate") for _, _, kind in events)
+    if is_lossy and cls is not faults.Link:  # the fuzzer limits that one to delays
+        assert not Faults(links="reliable").allows(cls), "Add it to UNRELIABLE_FAULTS."
 
 
 def test_the_fuzzer_generates_every_fault():

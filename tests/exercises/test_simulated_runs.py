@@ -113,7 +113,7 @@ def test_correct_answers_may_make_other_choices_than_the_reference(name):
     [
         ("05/manager", "equal replies", "report the same log", "should promote no server yet"),
         ("16/commit-rule", "long log", "end of its log", "should be 271, but it is 0"),
-        ("15/request-vote", "hundreds of terms", "with `is`", "should answer yes"),
+        ("15/request-vote", "hundreds of terms", "the term is a large number", "should answer yes"),
         ("12/merge", "sorted by tag", "not as strings", "The tags of x are (2, 'c2', 1) for"),
     ],
 )

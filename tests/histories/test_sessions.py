@@ -6,7 +6,7 @@ from itertools import permutations, product
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from clusterlab.core.errors import ScenarioError, UnknownName
@@ -212,7 +212,12 @@ def subsets() -> Iterator[tuple[str, ...]]:
 def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     tally: Tally[tuple[str, ...]] = Tally()
 
-    @settings(max_examples=scaled(400), derandomize=True)  # to get both kinds of verdicts
+    write, stale_read = op("a", Put("x", 0), 0, 5, None), op("a", Get("x"), 20, 25, None)
+    others_write, read = op("b", Put("x", 0), 0, 5, None), op("a", Get("x"), 10, 15, 0)
+
+    @settings(max_examples=scaled(400), derandomize=True)
+    @example([write, stale_read], False)  # these two make sure of both kinds of verdicts
+    @example([others_write, read, stale_read], False)
     @given(histories(), st.booleans())
     def agree(history: list[Operation], real_time: bool) -> None:
         verdict = check_sessions(history, real_time=real_time)

@@ -11,6 +11,7 @@ import pytest
 from clusterlab import Message, Network
 from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.live import LiveCluster
 from clusterlab.live.clocks import RUNNING, ClusterClock, set_shared_clock
 from clusterlab.replay.replay import replay
@@ -83,7 +84,7 @@ def test_an_operation_waits_in_cluster_time_and_some_moments_cannot_be_resumed()
         cell.join(0.7)  # much longer than the limit would be if the clock ran
 
         def go_back(count):
-            control_of(cluster).rewind_to_event(count, 0)
+            rewind_to_event(control_of(cluster), count, 0)
 
         with pytest.raises(ScenarioError, match="waiting for the result of Add"):
             go_back(start)

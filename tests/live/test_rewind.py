@@ -4,6 +4,7 @@ import pytest
 
 from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.live.processes import Processes
 from clusterlab.live.rewind import end_of_step
 from clusterlab.replay.replay import replay
@@ -92,7 +93,7 @@ def test_checkpoints_lead_to_the_same_moment_as_a_replay_from_the_start():
 def test_every_moment_of_the_start_and_of_a_held_clock_can_be_named():
     with ledgers("live") as cluster:
         for count in (3, 1, 0):
-            control_of(cluster).rewind_to_event(count, 0)
+            rewind_to_event(control_of(cluster), count, 0)
             cluster.run_until(lambda: all(cluster.state(name)["pings"] for name in NAMES))
             assert len(cluster.trace.of("start")) == len(NAMES)
             assert replay(cluster.trace, cluster.trace.nodes).ok

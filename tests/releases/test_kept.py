@@ -3,6 +3,7 @@
 The files in the release directories must never be updated to match today's package.
 """
 
+import json
 import re
 import runpy
 import shutil
@@ -13,6 +14,7 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab.check.invariants import raft
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_format import FORMAT_VERSION
 from clusterlab.core.values.former_names import FORMER_NAMES
 from clusterlab.experiments import known
 from clusterlab.fuzz.scenario import play_scenario
@@ -42,8 +44,11 @@ def test_a_trace_round_trips_and_replays(path, tmp_path):
     # The grader makes such a class for each one that a student's process describes.
     placeholder(ClassInfo("clusterlab.core.spec", "Put", "message", ("key", "value")))
     trace = Trace.load(path)
-    saved = trace.save(tmp_path / "again.jsonl").read_text()
-    assert without_renamed_classes(saved) == without_renamed_classes(path.read_text())
+    header, events = trace.save(tmp_path / "again.jsonl").read_text().split("\n", 1)
+    old_header, old_events = path.read_text().split("\n", 1)
+    assert without_renamed_classes(events) == without_renamed_classes(old_events)
+    kept_fields = json.loads(old_header) | {"clusterlab_trace": FORMAT_VERSION}
+    assert json.loads(header).items() >= kept_fields.items()
     assert replay(trace, known("sim")[path.stem]().nodes()).ok
 
 

@@ -2,8 +2,9 @@
 
 import pytest
 
-from clusterlab import Network, Node
-from clusterlab.core.errors import HandlerRaised, NodeError
+from clusterlab import Cluster, Network, Node, Raft
+from clusterlab.core.errors import HandlerRaised, NodeError, OperationUnknown
+from clusterlab.core.faults import Kill, Link
 from clusterlab.sim import Simulation
 from tests.insides import engine_of
 from tests.sim.nodes import Client, Fragile, Lost, Number, Peer, Server, Store, got
@@ -162,3 +163,30 @@ def test_a_short_trace_can_be_stepped_through() -> None:
     sim = Simulation([Peer("a", to=("b",), count=2), Peer("b")], network=STEADY, record=False)
     assert len(list(iter(sim.step, None))) == 4
     assert got(sim, "b", "a") == [1, 2]
+
+
+def test_a_status_that_a_caller_changes_leaves_the_run_alone() -> None:
+    sim = Simulation([SelfAppointedLeader("n1", reign=1)])
+    sim.status("n1")["role"] = "follower"
+    assert sim.leader() == "n1"
+
+
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [
+        (Kill("c1"), r"Its client c1 has crashed, so call restart\('c1'\)"),
+        (Link("n1", "c1", block=True), "n1 can't reach c1"),
+        (Link("c1", "n1", loss=1.0), "100% of messages from c1 to n1 are lost"),
+    ],
+)
+def test_a_timeout_names_a_fault_of_the_client_or_its_links(fault, cause) -> None:
+    sim = Cluster(Raft.group(1), engine="sim")
+    sim.put("x", 0)
+    sim.apply(fault)
+    with pytest.raises(OperationUnknown, match=cause):
+        sim.put("x", 1)
+
+
+def test_ensure_waits_for_a_crash_in_the_next_step() -> None:
+    sim = Simulation(Raft.group(1))
+    assert sim.ensure(Kill("n1", effects=1)).kind == "kill"

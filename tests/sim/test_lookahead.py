@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from clusterlab import Cluster, Put, Raft
+from clusterlab import Cluster, Message, Node, Put, Raft, volatile
 from clusterlab._runtime import waiting
 from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.errors import LimitReached, OperationUnknown, ScenarioError
@@ -159,3 +159,24 @@ def test_waiting_for_a_leader_says_if_no_status_has_a_role():
 
     with pytest.raises(LimitReached, match=r"No node's status\(\) has a role"):
         Cluster(Quiet.group(3), engine="sim").run_until_leader()
+
+
+def test_a_forecast_knows_the_messages_that_wait_at_a_paused_node():
+    class Hi(Message):
+        pass
+
+    class Greeter(Node):
+        is_greeted: bool = volatile(False)
+
+        def on_start(self):
+            if self.id == "a":
+                self.send("b", Hi())
+
+        def on_hi(self, src, m):
+            self.is_greeted = True
+
+    cluster = Cluster([Greeter("a"), Greeter("b")], engine="sim")
+    cluster.pause("b")
+    cluster.run(50)
+    with pytest.raises(LimitReached, match="Resume b with"):
+        cluster.run_until(lambda c: c.state("b")["is_greeted"], fail_fast=True)

@@ -11,6 +11,7 @@ import pytest
 from clusterlab import Cluster, Message, Network, Node, Put, Raft, Timer, durable, volatile
 from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import ClusterlabError, NodeError, ScenarioError
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.protocols.client import Client
 from clusterlab.sim import checkpoints, engine, world
 from tests.insides import engine_of
@@ -170,7 +171,7 @@ def test_a_run_continues_unchanged_from_any_event():
     whole = sim.trace
     assert sim.history.ok()
     for kept in range(after_inputs, len(whole), 7):
-        control_of(sim).rewind_to_event(kept, whole[kept].at_ms)
+        rewind_to_event(control_of(sim), kept, whole[kept].at_ms)
         assert kept <= len(sim.trace) < kept + 10, "only the current step is completed"
         sim.run(until_ms=900)
         assert sim.trace.events == whole.events

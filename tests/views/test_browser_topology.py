@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
+from clusterlab.core.display.markup import Markup
 from clusterlab.core.faults import Link
 from clusterlab.views import page, records
 from clusterlab.views.arrangements import arrange, arrangements
@@ -223,7 +224,7 @@ def test_a_fault_without_a_description_is_shown_by_its_name(
     """This happens when a fault is added without a description in the views."""
     monkeypatch.setattr(records, "FAULT_KINDS", {*records.FAULT_KINDS, "sun_flare"})
     script = page.script("page").replace('"faults":[', '"faults":["sun_flare",')
-    monkeypatch.setattr(page, "script", lambda _: script)
+    monkeypatch.setattr(page, "script", lambda _: Markup(script))
     seq = builder.at(20).add("n1", "sun_flare", size=3)
     screen = show_page(builder.trace)
     screen.js("view.goTo(given)", seq)

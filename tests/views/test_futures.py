@@ -120,7 +120,7 @@ def test_a_failed_rewind_and_a_rewind_in_the_view_leave_the_clock_running(
 
     view = playing(engine)
     view.do("rewind", **{"from": view.shown})
-    monkeypatch.setattr(control_of(view.cluster), "_go_back", refuse)
+    monkeypatch.setattr(control_of(view.cluster), "go_back", refuse)
     with pytest.raises(ScenarioError, match="can't go back"):
         view.cluster.rewind(0, keep_actions=False)
     from_ms = view.cluster.now_ms

@@ -8,6 +8,7 @@ import pytest
 
 from clusterlab import Cluster, Raft, watch
 from clusterlab.core.cluster import control_of
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.live.machine import wait_for
 from clusterlab.replay.drawings import Drawings
 from clusterlab.sim import Simulation, player
@@ -114,8 +115,8 @@ def idle(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Simulation, ClusterV
         pytest.param(lambda cluster, _: cluster.put("x", 1), id="operation"),
         pytest.param(lambda cluster, _: cluster.kill("n1"), id="fault"),
         pytest.param(
-            lambda cluster, _: control_of(cluster).rewind_to_event(
-                len(cluster.trace), cluster.now_ms
+            lambda cluster, _: rewind_to_event(
+                control_of(cluster), len(cluster.trace), cluster.now_ms
             ),
             id="rewind",
         ),

@@ -7,12 +7,11 @@ from collections.abc import Collection, Mapping
 from difflib import get_close_matches
 from itertools import product
 from math import prod
-from typing import TypeAlias
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.message import Timer, class_names, message_classes
 
-Timers: TypeAlias = "int | Mapping[str, int] | None"
+type Timers = int | Mapping[str, int] | None
 """One limit for all timers, a limit per timer class, or None for no limit."""
 
 

@@ -7,7 +7,7 @@ this reduces the number of handler calls about a thousandfold.
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import Envelope, NodeView, RecordingView
 from clusterlab.check.properties import Property, call_user_code, format_changes, is_satisfied
@@ -59,7 +59,7 @@ class LocalState(NamedTuple):
         return (self.node.frozen_key(), self.timers, self.up, self.clock)
 
 
-NodeNote: TypeAlias = "tuple[NodeId, str, Any]"
+type NodeNote = tuple[NodeId, str, Any]
 
 
 class StepOutcome(NamedTuple):
@@ -106,7 +106,7 @@ class CheckerEnv(ScriptEnv):
         return self.given_ms
 
 
-Trigger: TypeAlias = "int | Timer | None"
+type Trigger = int | Timer | None
 """The cause of a step: a message ID, a timer, or None for startup."""
 
 

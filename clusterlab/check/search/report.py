@@ -54,7 +54,7 @@ class Progress(NamedTuple):
         )
 
 
-ProgressHook: TypeAlias = "Callable[[Progress], None] | bool | None"
+type ProgressHook = Callable[[Progress], None] | bool | None
 """How to report progress.
 
 This is a callback, True (always print), False (never print) or None (print for long searches).

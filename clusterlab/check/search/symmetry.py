@@ -26,7 +26,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from functools import partial
 from itertools import permutations, product
 from math import factorial, prod
-from typing import Any, NoReturn, TypeAlias
+from typing import Any, NoReturn
 
 from clusterlab.check.global_state import Envelope
 from clusterlab.check.properties import Ghost, Property
@@ -43,7 +43,7 @@ from clusterlab.core.values.shapes import SHAPES, constant_name
 PERMUTATIONS_MAX = 720
 """The maximum number of permutations. A group of six nodes has 720."""
 
-SymmetryGroups: TypeAlias = "Sequence[NodeId] | Sequence[Sequence[NodeId]]"
+type SymmetryGroups = Sequence[NodeId] | Sequence[Sequence[NodeId]]
 
 REMOVE_SYMMETRY_HINT = "or remove `symmetry`"
 

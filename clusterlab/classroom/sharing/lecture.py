@@ -21,6 +21,7 @@ from clusterlab.cluster import ENGINE_VARIABLE
 from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.markup import Markup, html, join_html
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.sim import Simulation
 from clusterlab.views.arrangements import AUTO
 from clusterlab.views.cluster_view import ClusterView
@@ -201,7 +202,7 @@ class Lecture:
         if self._before_repair and isinstance(self._cluster, Simulation):
             self._stage.set_slide(**shown, caption="Undoing the repair …")
             with suppress(ScenarioError):  # neither can nodes that aren't deterministic
-                control_of(self._cluster).rewind_to_event(*self._before_repair)
+                rewind_to_event(control_of(self._cluster), *self._before_repair)
         self._damage, self._before_repair = Markup(), None
 
     def _notes(self) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 
 from clusterlab.core.display.markup import Markup, html, join_html
 
-Metric: TypeAlias = "float | int | str | bool | None"
+type Metric = float | int | str | bool | None
 """A table cell: a number in the column's unit, a short string, a boolean, or None if unknown."""
 Metrics: TypeAlias = Mapping[str, Metric]
 """A table row, which maps column names to values."""
@@ -103,7 +103,7 @@ class Table:
 # --- diagrams -------------------------------------------------------------------------------------
 
 
-Renderer: TypeAlias = "Callable[[Any], str | None]"
+type Renderer = Callable[[Any], str | None]
 """A function that renders a value as SVG, or returns None for unsupported values."""
 
 _drawing_sources: list[Callable[[Any], dict[str, Any] | None]] = []

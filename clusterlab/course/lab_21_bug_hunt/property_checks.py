@@ -33,7 +33,7 @@ from clusterlab.exercises.source.stubs import is_empty
 from clusterlab.runner.output import FirstLines
 
 Predicate: TypeAlias = Callable[..., PredicateResult]
-PropertyArguments: TypeAlias = "tuple[GlobalState] | tuple[NodeView, NodeView]"
+type PropertyArguments = tuple[GlobalState] | tuple[NodeView, NodeView]
 """A property's arguments: either a global state, or one server before and after a step."""
 
 

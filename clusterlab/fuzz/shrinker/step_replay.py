@@ -48,7 +48,7 @@ HEAP_SLACK = 100
 STEP_MS = 1.0
 """The time between replayed steps. It serves only to order client operations."""
 
-MessageSource: TypeAlias = "int | NodeId"
+type MessageSource = int | NodeId
 """The origin of a message: a step number, or a node ID for that node's initial start."""
 
 MayCrash: TypeAlias = Callable[[World, NodeId], bool]

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from clusterlab.core.display.tables import Metric, Table
 from clusterlab.core.faults import Fault
@@ -23,9 +23,9 @@ UNLOGGED = {"commit", "leader"}
 """Notes to omit from logs: commits are too frequent, and role changes get their own line."""
 NOTE_TEXT = {"names": "appointed as primary:", "suspects": "health check timed out:"}
 """Log wording for the failover managers' notes, whose names are too terse on their own."""
-Action: TypeAlias = "Fault | Callable[[Scene], object]"
+type Action = Fault | Callable[[Scene], object]
 """An action: either a fault, or a function that changes the scene."""
-Plan: TypeAlias = "Sequence[tuple[float, Action]]"
+type Plan = Sequence[tuple[float, Action]]
 """A schedule of actions, each with its time in ms."""
 
 

@@ -6,7 +6,7 @@ Plotly interprets some HTML in labels, so any text from a trace must be escaped 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from textwrap import wrap
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from clusterlab.core.display.markup import xml
 from clusterlab.core.errors import ScenarioError
@@ -19,9 +19,9 @@ from clusterlab.views.verdicts.intervals import fault_periods
 if TYPE_CHECKING:
     from clusterlab.views.charts import chart
 
-Chart: TypeAlias = "chart.Chart"
+type Chart = chart.Chart
 """The type of all charts. It is a forward reference because Plotly is slow to import."""
-Runs: TypeAlias = "Trace | Mapping[str, Trace]"
+type Runs = Trace | Mapping[str, Trace]
 BAND = "rgba(110, 120, 130, 0.16)"
 GAP = "#D55E00"
 GAP_FILL = "rgba(213, 94, 0, 0.3)"

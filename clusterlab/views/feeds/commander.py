@@ -11,6 +11,7 @@ from clusterlab.core.errors import ClusterlabError, ScenarioError
 from clusterlab.core.faults import Fault
 from clusterlab.core.node import NodeId
 from clusterlab.core.pacing import Pacing
+from clusterlab.core.rewinding import rewind_to_event
 from clusterlab.views.feeds.command_queues import CommandQueues
 from clusterlab.views.feeds.commands import COMMANDS, Command, UndoStack
 from clusterlab.views.feeds.example_request import next_request
@@ -116,7 +117,7 @@ class Commander:
     def _rewind(self, count: int, at_ms: float) -> None:
         if not self.may_rewind:
             raise ScenarioError("This cluster's past can only be viewed.")
-        self._control.rewind_to_event(count, at_ms)
+        rewind_to_event(self._control, count, at_ms)
 
     # --- the command ---
 

@@ -60,7 +60,7 @@ def test_the_picture_does_not_tell_a_crash_from_a_pause():
 def test_a_lost_night_goes_on_to_its_end_and_shows_what_each_silence_cost(timeout_s, advice):
     game = play(puzzles.slow_failover(), timeout_s)
     costs_s = [closed_s(silence_s, timeout_s, 10) for silence_s in puzzles.NIGHT_S]
-    _, costs, total = game.cluster.node("you").drawing()
+    _, costs, total = game._world.node("you").drawing()
     assert [sum(map(int, item.label[:-2].split("+"))) for item in costs.items] == costs_s
     assert [item.label for item in total.items] == [f"{sum(costs_s)} s of 42 s"]
     assert advice in game.failure

@@ -72,9 +72,9 @@ def test_the_lease_needs_each_rule(rule):
 
 def test_a_holder_shows_its_own_deadline_and_no_lease_once_it_has_stepped_down():
     game = puzzles.lease()
-    assert game.cluster.node("n1").drawing()[0].expires == DeadlineOver()
+    assert game._world.node("n1").drawing()[0].expires == DeadlineOver()
     game.run(Break(("n1", "store")))
-    assert game.cluster.node("n1").drawing()[0].holder is None
+    assert game._world.node("n1").drawing()[0].holder is None
     assert "holds" not in game.cluster.status("n1")["label"]
 
 
