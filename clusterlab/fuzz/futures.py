@@ -49,11 +49,13 @@ def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> C
     prop = next(prop for prop in model.properties if prop.name == name)
     nodes = {host.id: remains_of(host, model.faults) for host in world.hosts.values()}
     stuck = stuck_nodes(prop, nodes, [node for node in nodes if not world.is_down(node)])
+    assert repeated.monitor is not None
+    (unmet,) = repeated.monitor.liveness_violations([prop], world.now_ms)
     try:
         turn_ms = _Search(model, run, schedule, name, steps_max).turning_point()
     except _UndecidedError, ScenarioError:  # a property may raise in a state that the run lacks
         turn_ms = None
-    return Cause(stuck, turn_ms, 0 if turn_ms is None else FUTURES)
+    return Cause(stuck, turn_ms, 0 if turn_ms is None else FUTURES, unmet.explanation)
 
 
 class _UndecidedError(Exception):

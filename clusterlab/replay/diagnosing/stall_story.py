@@ -16,7 +16,7 @@ from clusterlab.replay.source_lines import WIDTH, is_framework_field
 from clusterlab.replay.steps import RecordedStep, lost_fields
 from clusterlab.replay.story import Sentence, Story, describe_input
 
-MESSAGE_MAX, NAMES_MAX = 90, 3
+MESSAGE_MIN, MESSAGE_MAX, NAMES_MAX = 60, 90, 3
 
 
 class StallSummary(NamedTuple):
@@ -172,7 +172,7 @@ class StallStory:
             joint = ", which" if step.event.kind == "fire" else ". It"
             effects = f"{joint} {join_with_and(list(self._effects(step)))}"
         room = WIDTH - len(effects) - len(f"00000. {step.node} receives  from {step.src}.")
-        text = describe_input(step.event, max(MESSAGE_MAX // 2, room), exact=True)
+        text = describe_input(step.event, max(MESSAGE_MIN, room), exact=True)
         return _Line(step.event.seq, step.node, step.number or None, f"{text}{effects}.")
 
     def _effects(self, step: RecordedStep) -> Iterator[str]:

@@ -53,6 +53,8 @@ class Cause(NamedTuple):
     """The moment after which no future finished, or `BEFORE_THE_RUN`."""
     futures: int = 0
     """The number of futures that were tried from that moment."""
+    missing: str = ""
+    """The property's own explanation, without a run's remarks about faults and their nodes."""
 
 
 class Stall:
@@ -75,7 +77,8 @@ class Stall:
         explanation: str = "",
         cause: Cause = Cause(),  # noqa: B008 - immutable
     ) -> None:
-        self.whole_trace, self.cause, self._explanation = trace, cause, explanation
+        self.whole_trace, self.cause = trace, cause
+        self._explanation = cause.missing or explanation
         self.trace, self.end_ms = until_stuck(trace, end_ms)
         """The part of the run that is examined."""
         self.steps = steps = recorded_steps(self.trace, nodes)
