@@ -29,6 +29,16 @@ def test_a_tag_takes_names_and_attributes_from_another_template():
     assert html(t"<{'h1'}{' hidden'}{title}>") == '<h1 hidden title="&lt;b&gt;x&lt;/b&gt;">'
 
 
+def test_an_unquoted_value_ends_at_a_space_or_with_its_tag():
+    assert html(t"<p id=a {'hidden'} class=b>{BOLD}") == "<p id=a hidden class=b><b>x</b>"
+
+
+def test_an_assignment_in_prose_is_not_an_attribute():
+    assert html(t'Set x="{BOLD}"') == 'Set x="<b>x</b>"'
+    with pytest.raises(ValueError, match="wrap trusted code"):
+        html(t'<p>Type x=" first.<script>{TEXT}</script>')
+
+
 def test_a_script_takes_trusted_code_and_its_own_syntax_is_ignored():
     code = Markup("a < b")
     page = html(t"<script id='{'<'}'>c='<i';{code}</script>{'<'}")
@@ -39,6 +49,9 @@ def test_a_script_takes_trusted_code_and_its_own_syntax_is_ignored():
     ("template", "advice"),
     [
         (t"<a href={'b'}>", "quotation marks"),
+        (t"<p class=x{'a b'}>", "quotation marks"),
+        (t"<p class = x{'a b'}>", "quotation marks"),
+        (t" class=x{'a b'}", "quotation marks"),
         (t"<a {'onclick=b'}>", "a template of its own"),
         (t"<script>{'b'}</script>", "wrap trusted code"),
         (t"<STYLE media='print'>{'b'}</STYLE>", "wrap trusted code"),

@@ -72,6 +72,7 @@ _UNDRAWN = re.compile(
     r"gl\b|3d|geo|(?<!heat)(?<!tree)map|choropleth|surface|volume|cone|streamtube|splom|parcoords"
 )
 """The kinds of Plotly trace that need the network, or code that a room's page may not run."""
+_ATTRIBUTE_NAME = re.compile(r"[\w:-]+")
 _FORMULA = re.compile("\ufdd0([0-9]+)\ufdd1")
 """What takes a formula's place while Markdown is parsed. Unicode reserves these characters."""
 
@@ -244,7 +245,8 @@ class Piece(HTMLParser):
                 self.problems.append(f"The HTML element <{tag}> is left out.")
             target = "" if tag in _NOT_TEXT else target
         elif tag != "img" or self._embed_image(given):
-            kept = join_html(html(t' {name}="{value}"') for name, value in given.items())
+            names = filter(_ATTRIBUTE_NAME.fullmatch, given)
+            kept = join_html(html(t' {name}="{given[name]}"') for name in names)
             self._report(tag, [name for name in given if _is_dropped(tag, name, given[name])])
             self._write(html(t"<{tag}{kept}>"), is_visible=tag in ("img", "svg"))
             closing = f"</{tag}>"
@@ -326,6 +328,8 @@ class Piece(HTMLParser):
 
 def _is_dropped(tag: str, name: str, value: str) -> bool:
     """Whether the cleaner removes an attribute. Asking it also covers URLs."""
+    if not _ATTRIBUTE_NAME.fullmatch(name):
+        return True
     parent = "table" if tag in _TABLE_PARTS else "svg" if tag in _SHAPES else "div"
     attribute = html(t'{name}="{value}"')
     cleaned = _CLEANER.clean(html(t"<{parent}><{tag} {attribute}>"))

@@ -10,7 +10,7 @@ template into a tree, so a fragment must be balanced, and MarkupSafe doesn't rea
 """
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from functools import cache
 from html import escape  # noqa: TID251 - all other modules escape through this one
 from string.templatelib import Template, convert
@@ -19,8 +19,19 @@ from typing import Literal, overload
 type _Place = Literal["text", "tag", "unquoted", '"', "'", "script", "style"]
 """Where a value is inserted. A quotation mark stands for an attribute's value inside such marks."""
 
-_SYNTAX = re.compile(r"""</?(?:script|style)\b|<(?=[a-z/]|\Z)|=["']|["'>]""")
+_END_OF_PLACE: dict[_Place, re.Pattern[str]] = {
+    "text": re.compile(r"<(?:script|style)\b|<(?=[a-z/]|\Z)"),
+    "tag": re.compile(r"""=\s*["']?|>"""),
+    "unquoted": re.compile(r"(?=[\s>])"),
+    '"': re.compile('"'),
+    "'": re.compile("'"),
+    "script": re.compile(r"</script\b"),
+    "style": re.compile(r"</style\b"),
+}
+_STARTS_WITH_ATTRIBUTE = re.compile(r"""(?:\{\}|\s)*[\w:{}-]+=["']|\s+[\w:-]+=""")
+"""Matches a template in which `{}` stands for each value. `n={}` is prose, but ` n={}` isn't."""
 _CODE_ELEMENTS: dict[str, _Place] = {"<script": "script", "<style": "style"}
+_QUOTATION_MARKS: dict[str, _Place] = {'"': '"', "'": "'"}
 _NAMES = re.compile(r"[\w :-]*")
 _XML_ATTRIBUTE = str.maketrans({"\n": "&#10;", "\r": "&#13;", "\t": "&#9;"})
 
@@ -50,6 +61,8 @@ def html(template: Template) -> Markup:
     - In an attribute's value, everything is escaped. The scheme of a URL isn't checked.
     - Elsewhere in a tag, a value must be `Markup`, or consist of names, as in `" open"`.
     - In a `script` or `style` element, a value must be `Markup` that doesn't end the element.
+
+    A template that starts with an attribute, as in `t' id="{name}"'`, is part of a tag.
 
     Raises:
         ValueError: If a value can't be made safe in its place.
@@ -116,29 +129,23 @@ def _problem_with(text: str, place: _Place, *, is_markup: bool) -> str:
 
 @cache
 def _places(strings: tuple[str, ...]) -> tuple[_Place, ...]:
-    return tuple(_scan(strings[:-1]))
-
-
-def _scan(strings: Iterable[str]) -> Iterator[_Place]:
-    """Yield the place at which each of a template's literal strings ends.
-
-    An attribute is recognized outside a tag too, because a fragment may consist of only that.
-    """
-    place: _Place = "text"
-    around_value: _Place = "text"
+    """Return the place of each value, given the literal strings around the values."""
+    place: _Place = "tag" if _STARTS_WITH_ATTRIBUTE.match("{}".join(strings)) else "text"
     content: _Place = "text"  # what follows the tag that is open
-    for string in strings:
-        for token in _SYNTAX.findall(string.lower()):
-            if place in ('"', "'"):
-                place = around_value if token.endswith(place) else place
-            elif place in ("script", "style") and token != f"</{place}":
-                continue
-            elif token.startswith("<"):
-                place = "tag"
+    places = []
+    for string in map(str.lower, strings[:-1]):
+        position = 0
+        while end := _END_OF_PLACE[place].search(string, position):
+            token, position = end.group(), end.end()
+            if token.startswith("<"):
                 content = _CODE_ELEMENTS.get(token, "text")
-            elif token.startswith("="):
-                around_value = place
-                place = '"' if token == '="' else "'"
-            elif token == ">" and place == "tag":
-                place = content
-        yield "unquoted" if place == "tag" and string.rstrip().endswith("=") else place
+            place = content if token == ">" else _place_in_tag(token)
+        places.append(place)
+    return tuple(places)
+
+
+def _place_in_tag(token: str) -> _Place:
+    """Return the place after a token that opens a tag, or that starts or ends a value in one."""
+    if not token.startswith("="):
+        return "tag"
+    return _QUOTATION_MARKS.get(token[-1], "unquoted")
