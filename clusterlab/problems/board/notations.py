@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from clusterlab.core.errors import ScenarioError
+from clusterlab.problems.board.grammar import read_rows
 from clusterlab.problems.board.raft_history import Log, malformation
 from clusterlab.problems.board.rows import (
     BLANK,
@@ -13,7 +14,6 @@ from clusterlab.problems.board.rows import (
     Notation,
     Row,
     is_counting,
-    read_rows,
 )
 
 # --- Raft ---

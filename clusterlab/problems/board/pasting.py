@@ -1,6 +1,6 @@
 """Turn whatever was typed or pasted into lines: text, a table, Python code, a list or a dict.
 
-This module knows formats, such as Markdown and CSV. `rows.py` reads what the lines say.
+This module knows formats, such as Markdown and CSV. `grammar.py` reads what the lines say.
 """
 
 import ast
