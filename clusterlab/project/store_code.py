@@ -7,8 +7,14 @@ from functools import cache
 from inspect import unwrap
 
 from clusterlab.core.errors import is_user_code
-from clusterlab.project.store_calls import APPLY, INTERFACE, PROPOSE, RESTORE, TAKE
-from clusterlab.project.store_events import StoreEvent
+from clusterlab.project.store_calls import APPLY, INTERFACE, PROPOSE, RESTORE
+from clusterlab.project.store_events import (
+    RestOfStep,
+    RestoreSnapshot,
+    StoreCall,
+    StoreEvent,
+    TakeSnapshot,
+)
 from clusterlab.replay.replicas import fields_determining
 from clusterlab.replay.source_lines import WIDTH, ExecutedLine, executed_lines, listing
 
@@ -72,15 +78,18 @@ def _lines_in(
     names = {(code.co_filename, code.co_firstlineno): name for name, code in codes.items() if code}
     calls: dict[int, list[ExecutedLine]] = defaultdict(list)
     crossing = []
+    own_method, position = None, 0
+    if isinstance(event, StoreCall):
+        own_method, position = event.method, event.position
     for statement in executed:
         borders = [e for e in _stack(statement) if e.call[:2] in names]
-        method = names[borders[0].call[:2]] if borders else ""
+        method = names[borders[0].call[:2]] if borders else None
         outermost = [e for e in borders if e.call == borders[0].call][-1:]
-        if method == event.method:
+        if method == own_method:
             calls[sum(e.invocation for e in outermost)].append(statement)
         elif method in (PROPOSE, RESTORE):
             crossing += [id(e.outer) for e in outermost]
-    lines = next(iter(list(calls.values())[event.position :]), [])
+    lines = next(iter(list(calls.values())[position:]), [])
     return lines, [e for e in lines if id(e) in crossing]
 
 
@@ -95,10 +104,11 @@ def _functions(
     sent = {type(message).__name__ for _, message in event.sends}
     changing = [e for e in lines if e.raised or e.changed & {*fields}]
     effects = changing or [e for e in lines if e.sent & sent] or crossing
-    if not event.method and not event.sends and step.replicas[1]:
+    if isinstance(event, RestOfStep) and not event.sends and step.replicas[1]:
         snapshot = fields_determining(step.before, step.after, lambda r: r.snapshot_index)
         effects = [*effects, *(e for e in lines if e.changed & snapshot)]
     involved = {e.invocation for effect in effects for e in _stack(effect)}
+    is_snapshot = isinstance(event, TakeSnapshot | RestoreSnapshot)
 
     def rank(function: list[ExecutedLine]) -> int | None:
         first = function[0]
@@ -110,7 +120,7 @@ def _functions(
             return 0
         if name == "on_message" or (name == APPLY and not decides):  # it only dispatches
             return None if len(calls) > 1 else 1
-        if event.method in (TAKE, RESTORE) or first.invocation in involved:
+        if is_snapshot or first.invocation in involved:
             return 1
         if not effects and not returns:
             return 1
@@ -122,7 +132,7 @@ def _functions(
     def order(ranked: tuple[int, list[ExecutedLine]]) -> tuple[int, int]:
         """Go outward from an effect, and otherwise in the order of the calls."""
         number, function = ranked
-        is_outward = number < HELPER and effects and event.method not in (TAKE, RESTORE)
+        is_outward = number < HELPER and effects and not is_snapshot
         return number, function[0].invocation * (-1 if is_outward else 1)
 
     return sorted(((n, f) for f in calls.values() if (n := rank(f)) is not None), key=order)

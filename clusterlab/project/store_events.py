@@ -7,7 +7,7 @@ The store's fields are the ones that `apply` changes, whatever their names are.
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.replica import split_entry
@@ -21,15 +21,13 @@ from clusterlab.replay.steps import RecordedStep, changed_fields
 
 @dataclass(eq=False, kw_only=True)
 class StoreEvent:
-    """One call from the log to the store, or the rest of a step if `method` is ""."""
+    """A part of a step: either one `StoreCall`, or the `RestOfStep`."""
 
     step: RecordedStep
     before: Node
     after: Node
-    method: str = ""
-    position: int = 0
-    """The number of earlier calls of the same method in this step."""
     command: Any = None
+    """The command or the snapshot that the event was given, if any."""
     index: int = 0
     """The entry that is applied. For other events, the last entry that the store reflects."""
     sends: list[Sent] = field(default_factory=list)
@@ -38,11 +36,6 @@ class StoreEvent:
     raises: bool = False
     loads: bool = False
     """Whether the store is replaced, after a restart or by a snapshot."""
-
-    @property
-    def is_call(self) -> bool:
-        """Whether this is a call, as opposed to the rest of a step."""
-        return bool(self.method)
 
     @property
     def group(self) -> Hashable:
@@ -57,6 +50,46 @@ class StoreEvent:
             return None
         kept = sorted((old.log or {}).keys() & (new.log or {}).keys())
         return next((index for index in kept if old.command(index) != new.command(index)), None)
+
+
+@dataclass(eq=False, kw_only=True)
+class StoreCall(StoreEvent):
+    """One call between the log and the store."""
+
+    method: ClassVar[str]
+    position: int
+    """The number of earlier calls of the same method in this step."""
+
+
+class Propose(StoreCall):
+    """The store hands a command to the log."""
+
+    method = PROPOSE
+
+
+class Apply(StoreCall):
+    """The store applies a committed command."""
+
+    method = APPLY
+
+
+class TakeSnapshot(StoreCall):
+    """The store hands its state to the log."""
+
+    method = TAKE
+
+
+class RestoreSnapshot(StoreCall):
+    """The store replaces its state with a snapshot."""
+
+    method = RESTORE
+
+
+class RestOfStep(StoreEvent):
+    """What a step does outside its calls, such as handling a client's request."""
+
+
+_CALL_CLASSES = {cls.method: cls for cls in (Propose, Apply, TakeSnapshot, RestoreSnapshot)}
 
 
 class Divergence(NamedTuple):
@@ -85,15 +118,16 @@ class StoreHistory:
         self._last_applied: dict[NodeId, int] = defaultdict(int)
         events = [event for step in steps if step.input is not None for event in self._split(step)]
         self.fields = _store_fields(events)
-        self.events = [event for event in events if event.method != PROPOSE]  # the log's work
-        self._rests = {event.step: event for event in self.events if not event.is_call}
-        self.first: dict[tuple[Hashable, int], StoreEvent] = {}
-        for event in self.events:
-            if event.method == APPLY:
+        # What `propose` does is the log's work.
+        self.events = [event for event in events if not isinstance(event, Propose)]
+        self._rests = {event.step: event for event in events if isinstance(event, RestOfStep)}
+        self.first: dict[tuple[Hashable, int], Apply] = {}
+        for event in events:
+            if isinstance(event, Apply):
                 self.first.setdefault((event.group, event.index), event)
         self._find_changes()
 
-    def rest_of(self, step: RecordedStep) -> StoreEvent:
+    def rest_of(self, step: RecordedStep) -> RestOfStep:
         """Return what a step did outside the calls from the log."""
         return self._rests[step]
 
@@ -108,23 +142,27 @@ class StoreHistory:
 
     def is_news(self, event: StoreEvent) -> bool:
         """Whether a server's store does more than repeat what another one of its group has done."""
-        if event.method == APPLY:
-            first = self.first[event.group, event.index]
-            return event is first or bool(event.sends and not first.sends)
-        has_effect = bool(event.changes or event.sends) or event.loads
-        return has_effect and not event.is_call and event.step.node in self.groups
+        match event:
+            case Apply():
+                first = self.first[event.group, event.index]
+                return event is first or bool(event.sends and not first.sends)
+            case RestOfStep() if event.step.node in self.groups:
+                return bool(event.changes or event.sends or event.loads)
+        return False
 
     def divergence(self) -> Divergence | None:
         """Find the first store that differs from the store that first applied the same entries."""
         replicated = self._replicated_fields()
         for event in self.events:
-            if event.method == APPLY and not event.raises:
-                names = replicated
-            elif event.loads and not event.is_call:
-                # A durable field may be ahead of the entries that a restarted server has applied.
-                names = [name for name in replicated if name in event.after._volatile]
-            else:
-                continue
+            match event:
+                case Apply(raises=False):
+                    names = replicated
+                case RestOfStep(loads=True):
+                    # The disk may be ahead of the entries that a restarted server has applied.
+                    durable = event.after.saved()
+                    names = [name for name in replicated if name not in durable]
+                case _:
+                    continue
             original = self._original_of(event)
             if original and (differences := _differences(original.after, event.after, names)):
                 return Divergence(event, original, differences)
@@ -132,11 +170,11 @@ class StoreHistory:
 
     def _replicated_fields(self) -> list[str]:
         """Leave out the fields that a handler changes too, such as a list of waiting clients."""
-        handlers = (event for event in self.events if not event.is_call and not event.loads)
+        handlers = (rest for rest in self._rests.values() if not rest.loads)
         local = {change.field for event in handlers for change in event.changes}
         return [name for name in self.fields if name not in local]
 
-    def _original_of(self, event: StoreEvent) -> StoreEvent | None:
+    def _original_of(self, event: StoreEvent) -> Apply | None:
         """Return the first call of `apply` for the last command that an event's store reflects."""
         for index in range(event.index, 0, -1):  # an entry without a command isn't applied
             if (event.group, index) in self.first:
@@ -155,7 +193,7 @@ class StoreHistory:
             if self.is_external(step.node, sent["dst"])
         ]
         calls = self._call_events(step, sends)
-        rest = StoreEvent(
+        rest = RestOfStep(
             step=step,
             before=step.before,
             after=step.after,
@@ -166,7 +204,7 @@ class StoreHistory:
         )
         return [*calls, rest]
 
-    def _call_events(self, step: RecordedStep, sends: list[Sent]) -> list[StoreEvent]:
+    def _call_events(self, step: RecordedStep, sends: list[Sent]) -> list[StoreCall]:
         has_work = step.changed or step.event.kind == "restart" or step.has_output("error")
         if step.node not in self.groups or not has_work:
             return []
@@ -179,11 +217,10 @@ class StoreHistory:
                 self._last_applied[step.node] = index
             else:
                 index = self._last_reflected(call.after)
-            event = StoreEvent(
+            event = _CALL_CLASSES[call.method](
                 step=step,
                 before=call.before,
                 after=call.after,
-                method=call.method,
                 position=earlier_calls[call.method],
                 command=call.argument,
                 index=index,
@@ -209,11 +246,11 @@ class StoreHistory:
             if step.node not in self.groups:
                 continue
             previous = after_last_call.get(step, step.before)
-            if event.method in (APPLY, RESTORE):
+            if isinstance(event, Apply | RestoreSnapshot):
                 self.rest_of(step).changes += _differences(previous, event.before, self.fields)
                 event.changes = _differences(event.before, event.after, self.fields)
                 after_last_call[step] = event.after
-            elif not event.is_call and not step.has_output("error"):
+            elif isinstance(event, RestOfStep) and not step.has_output("error"):
                 event.changes += _differences(previous, step.after, self.fields)
 
 
@@ -236,9 +273,9 @@ def _store_fields(events: Iterable[StoreEvent]) -> list[str]:
     changed_by_apply: list[str] = []
     log_fields: set[str] = set()
     for event in events:
-        if event.method == PROPOSE:  # `apply` may call it
+        if isinstance(event, Propose):  # `apply` may call it
             log_fields.update(changed_fields(event.before, event.after))
-        elif event.method == APPLY:
+        elif isinstance(event, Apply):
             changed_by_apply += changed_fields(event.before, event.after)
             if replica_of(event.before) != replica_of(event.after):
                 log_fields |= fields_determining(event.before, event.after, lambda replica: replica)
@@ -249,15 +286,15 @@ def _differences(old: Node, new: Node, names: Iterable[str]) -> list[Change]:
     return [change for name in names for change in compare(name, vars(old)[name], vars(new)[name])]
 
 
-def _loads_state(step: RecordedStep, calls: Sequence[StoreEvent]) -> bool:
+def _loads_state(step: RecordedStep, calls: Sequence[StoreCall]) -> bool:
     """Whether a server restarts, or skips entries with the help of another server's snapshot."""
     old, new = step.replicas
     if old is None or new is None:
         return False
-    methods = {call.method for call in calls}
+    kinds = {type(call) for call in calls}
     has_new_snapshot = new.snapshot_index not in (old.snapshot_index, *(old.log or ()))
-    is_skipping = has_new_snapshot and methods.isdisjoint({APPLY, TAKE})
-    return step.event.kind == "restart" or RESTORE in methods or is_skipping
+    is_skipping = has_new_snapshot and kinds.isdisjoint({Apply, TakeSnapshot})
+    return step.event.kind == "restart" or RestoreSnapshot in kinds or is_skipping
 
 
 def _applied_index(call: Call, last_applied: int) -> int:

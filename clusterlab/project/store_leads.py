@@ -14,8 +14,15 @@ from clusterlab.core.spec import Get, Put, Spec
 from clusterlab.core.values import canonical_key
 from clusterlab.histories.linearizability import check_linearizability
 from clusterlab.project.operations import AddServer, Append, RemoveServer, Transaction
-from clusterlab.project.store_calls import APPLY, RESTORE, TAKE
-from clusterlab.project.store_events import StoreEvent, StoreHistory
+from clusterlab.project.store_events import (
+    Apply,
+    RestOfStep,
+    RestoreSnapshot,
+    StoreCall,
+    StoreEvent,
+    StoreHistory,
+    TakeSnapshot,
+)
 from clusterlab.project.store_values import contents, named_parts, text_of
 from clusterlab.project.systems import CLIENTS
 from clusterlab.replay.diagnosing.clues import wrong_reply
@@ -67,7 +74,9 @@ class Investigation:
         step = self.steps[-1]
         is_above_log = self.history.is_external(step.node, step.src or step.node)
         raising = [e for e in self.history.events_of(step) if e.raises]
-        return [(e, "This raises the exception.") for e in raising[-1:] if e.method or is_above_log]
+        if raising and (is_above_log or isinstance(raising[-1], StoreCall)):
+            return [(raising[-1], "This raises the exception.")]
+        return []
 
     def wrong_result(self, operations: History, spec: Spec) -> list[Lead]:
         """Find the events that ran and answered the failing operation, and its last rival."""
@@ -120,7 +129,7 @@ class Investigation:
         step = reply.step
         requests = [s for s in self.steps[: step.number] if s.node == step.node and s.src == client]
         peers = [step.origin] if step.origin and step.src in self.history.groups else []
-        steps = () if reply.method else (*requests[-1:], *peers)
+        steps = () if isinstance(reply, StoreCall) else (*requests[-1:], *peers)
         return [(self.history.rest_of(step), "") for step in steps if step.number]
 
     def stall(self) -> list[Lead]:
@@ -135,8 +144,8 @@ class Investigation:
             e for e in history.events if e.step.node in names and e.step.number >= recent[0].number
         ]
         kinds = {(e.group, _kind(e), behavior(e.step)): e for e in led}.values()
-        applied = [e for e in kinds if e.method == APPLY]
-        handlers = [e for e in kinds if not e.method]
+        applied = [e for e in kinds if isinstance(e, Apply)]
+        handlers = [e for e in kinds if isinstance(e, RestOfStep)]
         requests = [
             e for e in handlers if history.is_external(e.step.node, e.step.src or e.step.node)
         ]
@@ -154,7 +163,8 @@ class Investigation:
         """Find a reply to a write that was sent outside `apply`, before the write was applied."""
         for call, return_seq in self.finished:
             *_, (reply, _) = self._sender(return_seq)
-            if not (reply.method or isinstance(call, Get) or self._is_applied(call, reply.step)):
+            bypasses_log = isinstance(reply, RestOfStep) and not isinstance(call, Get)
+            if bypasses_log and not self._is_applied(call, reply.step):
                 return [(reply, f"This answers {text_of(call)}, which no applied command has yet.")]
         return []
 
@@ -166,7 +176,7 @@ class Investigation:
     def changed_entry(self) -> list[Lead]:
         """Find a call of `apply` that changes an entry of the log in place."""
         for event in self.history.events:
-            if event.method == APPLY and (index := event.changed_entry()):
+            if isinstance(event, Apply) and (index := event.changed_entry()):
                 fact = (
                     f"This changes entry {index} of the log, which shares a value with the store."
                 )
@@ -189,7 +199,9 @@ class Investigation:
     def leads_in_log(self) -> list[Lead]:
         """Return the leads for a broken log, in the parts that stages 7 and 8 have added to it."""
         snapshots = [e for e in self.history.events if e.loads and e.step.message is not None]
-        taken = [self.history.rest_of(e.step) for e in self.history.events if e.method == TAKE]
+        taken = [
+            self.history.rest_of(e.step) for e in self.history.events if isinstance(e, TakeSnapshot)
+        ]
         return self._membership() or [(event, "") for event in (*snapshots[-1:], *taken[-1:])]
 
     def _divergence(self) -> Iterator[Lead]:
@@ -203,14 +215,15 @@ class Investigation:
             f"After entry {event.index}, the store of {step.node} differs from that of "
             f"{other.node} in step {other.number}: {'; '.join(contrasts)}."
         )
-        restored = [e for e in self.history.events_of(step) if e.method == RESTORE]
+        restored = [e for e in self.history.events_of(step) if isinstance(e, RestoreSnapshot)]
         yield (*restored, event)[0], fact
-        snapshot = TAKE, event.group, getattr(step.replicas[1], "snapshot_index", 0)
-        taken = [e for e in self.history.events if (e.method, e.group, e.index) == snapshot]
+        snapshot = TakeSnapshot, event.group, getattr(step.replicas[1], "snapshot_index", 0)
+        taken = [e for e in self.history.events if (type(e), e.group, e.index) == snapshot]
         for maker in sorted(taken, key=lambda e: e.step.node != step.node)[:1] if restored else ():
             yield maker, ""
         yield (self.history.rest_of(step) if self.history.rest_of(step).loads else original), ""
-        kept = [name for name in self.history.fields if name in step.after._durable]
+        durable = step.after.saved()
+        kept = [name for name in self.history.fields if name in durable]
         earlier = (s for s in reversed(self.steps[: step.number]) if s.node == step.node)
         if kept and (restart := next((s for s in earlier if s.event.kind == "restart"), None)):
             names = join_with_and([f"`{n}` ({declaration_of(step.after, n)})" for n in kept])
@@ -244,7 +257,7 @@ class Investigation:
         groups = self.history.groups
         for event in reversed(self.history.events):
             step = event.step
-            is_asked = step.src in groups and step.node in groups and not event.method
+            is_asked = step.src in groups and step.node in groups and isinstance(event, RestOfStep)
             if is_asked and any(name in groups for name, _ in event.sends):
                 yield event, "This sends to another group outside `apply`."
                 return
@@ -309,7 +322,7 @@ def _strings(value: Any) -> list[str]:
 def _kind(event: StoreEvent) -> tuple[object, ...]:
     """Summarize an event by the classes of its command and of that command's operation."""
     parts = named_parts(event.command).values()
-    return event.method, type(event.command), *(type(part) for part in parts if named_parts(part))
+    return type(event), type(event.command), *(type(part) for part in parts if named_parts(part))
 
 
 def _working_leaders(recent: Sequence[RecordedStep]) -> list[RecordedStep]:

@@ -14,9 +14,15 @@ from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.history import History
 from clusterlab.core.spec import Spec
 from clusterlab.core.values import canonical_key
-from clusterlab.project.store_calls import APPLY, TAKE
+from clusterlab.project.store_calls import APPLY
 from clusterlab.project.store_code import listings
-from clusterlab.project.store_events import StoreEvent, StoreHistory
+from clusterlab.project.store_events import (
+    Apply,
+    RestOfStep,
+    StoreEvent,
+    StoreHistory,
+    TakeSnapshot,
+)
 from clusterlab.project.store_leads import Investigation, Lead
 from clusterlab.project.store_values import named_parts, text_of
 from clusterlab.replay.diagnosing.clues import Clue
@@ -88,8 +94,8 @@ def _timeline(case: Investigation, main: Sequence[StoreEvent], lines_max: float)
     # An event without a change can repeat forever, so it is listed only once.
     alike: dict[Any, list[StoreEvent]] = {}
     for event in events:
-        is_single = event.changes or event.loads or event.method == TAKE
-        same = event.group, event.method, canonical_key([event.command, event.sends])
+        is_single = event.changes or event.loads or isinstance(event, TakeSnapshot)
+        same = event.group, type(event), canonical_key([event.command, event.sends])
         alike.setdefault(event if is_single else same, []).append(event)
     counts = {next((e for e in s if e in main), s[-1]): len(s) for s in alike.values()}
 
@@ -111,9 +117,9 @@ def _timeline(case: Investigation, main: Sequence[StoreEvent], lines_max: float)
 
 def _title(event: StoreEvent) -> str:
     step = event.step
-    if event.method == APPLY:
+    if isinstance(event, Apply):
         return f"{step.node} applies entry {event.index}, {text_of(event.command)}"
-    if event.method == TAKE:
+    if isinstance(event, TakeSnapshot):
         return f"{step.node} takes a snapshot up to entry {event.index}"
     snapshot = getattr(step.replicas[1], "snapshot_index", 0)
     if step.event.kind == "restart":
@@ -131,14 +137,14 @@ def _title(event: StoreEvent) -> str:
 def _row(event: StoreEvent, count: int, history: StoreHistory) -> list[str]:
     """Describe an event in the timeline: what happened, what it changed, and what it sent."""
     effects = [] if event.loads else [*map(str, event.changes)]
-    effects = effects or (["no change"] if event.method == APPLY else [])
+    effects = effects or (["no change"] if isinstance(event, Apply) else [])
     receivers: dict[str, set[str]] = {}
     for name, message in event.sends:
         is_server = name in history.groups
         text = type(message).__name__ if is_server and event.changes else text_of(message)
         receivers.setdefault(text, set()).add(str(history.groups.get(name, name)))
     effects += [f"sends {text} to {join_with_and(sorted(who))}" for text, who in receivers.items()]
-    outside = "outside `apply`: " if effects and not event.method else ""
+    outside = "outside `apply`: " if effects and isinstance(event, RestOfStep) else ""
     times = f" ({count} times)" if count > 1 else ""
     first, *rest = _wrap(_title(event) + times, 7, 2)
     changes = _wrap(outside + "; ".join(effects), 9, VALUE_LINES)

@@ -7,7 +7,7 @@ from clusterlab.project.code import Code
 from clusterlab.project.run import Run
 from clusterlab.project.seeds import run_seed
 from clusterlab.project.stages import find_tests
-from clusterlab.project.store_events import StoreHistory
+from clusterlab.project.store_events import Apply, RestoreSnapshot, StoreHistory, TakeSnapshot
 from clusterlab.replay.steps import recorded_steps
 from clusterlab.views.diagnosis_page import save_diagnosis
 from tools.bugs.project import BUGS, VARIANTS, copy_solution, locate, plant
@@ -75,7 +75,7 @@ def test_correct_stores_do_not_differ_after_restarts_and_snapshots(tmp_path, log
     test.script(run)
     history = StoreHistory(recorded_steps(run.sim.trace, run.nodes))
     assert sorted(history.fields) == ["data", "sessions"]
-    assert {"apply", "take_snapshot", "restore_snapshot"} <= {e.method for e in history.events}
+    assert {Apply, TakeSnapshot, RestoreSnapshot} <= {type(event) for event in history.events}
     assert history.divergence() is None
 
 
