@@ -22,6 +22,9 @@ from clusterlab.core.spec import CompareAndSet, Get, Put
 from clusterlab.maelstrom.nodes import Nodes, NodeSetup
 from clusterlab.maelstrom.wire import DEFINITE, MISMATCH, NO_SUCH_KEY, Body, is_integer
 
+STOP_CHECK_S = 0.2
+"""How often a thread that waits for the event loop checks whether the cluster has stopped."""
+
 
 class Program(Node):
     """A placeholder node that represents an external program in a cluster."""
@@ -67,13 +70,15 @@ class ProgramEngine(RealTimeEngine):
     name: ClassVar[str] = "program"
 
     def __init__(self, names: Sequence[str], *, seed: int, network: Network, owner: object) -> None:
-        super().__init__([*map(Program, names)], seed=seed, network=network)
+        super().__init__([Program(name) for name in names], seed=seed, network=network)
         self.trace.nodes = ()  # programs have no fields to show
         self.requests: list[Body] = []
         """The user's own requests, whose effects a workload can't account for."""
+        self.nodes: Nodes
+        """Set by `start`."""
         self.loop = _Loop()
         # Also stop the nodes on garbage collection, such as when a notebook cell is rerun.
-        self._end = weakref.finalize(owner, self.loop.stop)
+        self._finalizer = weakref.finalize(owner, self.loop.stop)
 
     @property
     def folder(self) -> Path:
@@ -82,25 +87,25 @@ class ProgramEngine(RealTimeEngine):
 
     def start(self, setup: NodeSetup) -> None:
         """Start the programs, and wait until they have replied to `init`."""
-        arguments = self.trace, self.network, Random(self.seed), setup
-        self.nodes = self.loop.nodes = self.call_on_loop(Nodes, *arguments)
+        self.nodes = self.call_on_loop(Nodes, self.trace, self.network, Random(self.seed), setup)
+        self.loop.nodes = self.nodes
         self.run_on_loop(self.nodes.start())
 
     @override
     def stop(self) -> None:
         if not self.is_stopped:
             self.is_stopped = True
-            self._end()
+            self._finalizer()
             self.on_stop()
 
     # --- the event loop ---
 
-    def run_on_loop[T](self, work: Coroutine[Any, Any, T]) -> T:
+    def run_on_loop[T](self, work: Coroutine[Any, Any, T], poll: Poll = lambda: None) -> T:
         """Run a coroutine, and wait for its result."""
         if self.is_stopped:
             work.close()
             raise ClusterStopped
-        return self.wait_for_result(self.loop.submit(work))
+        return self.wait_for_result(self.loop.submit(work), poll)
 
     def call_on_loop[T](self, function: Callable[..., T], *arguments: Any) -> T:
         """Call a function in the event loop's thread, and wait for its result."""
@@ -110,11 +115,14 @@ class ProgramEngine(RealTimeEngine):
 
         return self.run_on_loop(call())
 
-    def wait_for_result[T](self, future: Future[T]) -> T:
+    def wait_for_result[T](self, future: Future[T], poll: Poll = lambda: None) -> T:
         """Wait for a future's result, unless the cluster stops first."""
-        while not wait([future], 0.2).done:
+        while not wait([future], STOP_CHECK_S).done:
+            poll()
             if self.is_stopped:
                 raise ClusterStopped
+        if self.is_stopped and future.cancelled():
+            raise ClusterStopped
         return future.result()
 
     # --- inspection ---
@@ -139,18 +147,23 @@ class ProgramEngine(RealTimeEngine):
 
     @override
     def apply(self, fault: faults.Fault) -> bool:
-        on_node = isinstance(fault, faults.Kill | faults.Restart | faults.Pause | faults.Resume)
-        is_network_fault = isinstance(fault, faults.LinkFault | faults.Heal | faults.MessageFault)
-        is_possible = fault.affected_node in self.servers if on_node else is_network_fault
-        if not is_possible or getattr(fault, "effects", None) is not None:
+        if not self._is_possible(fault):
             raise BadFault(
                 f"{fault!r} can't be injected into a cluster of programs. You can kill, restart, "
                 "pause and resume its nodes, and use any network fault."
             )
-        changed = self.call_on_loop(self.nodes.apply, fault)
-        if changed and isinstance(fault, faults.Restart):
+        has_effect = self.call_on_loop(self.nodes.apply, fault)
+        if has_effect and isinstance(fault, faults.Restart):
             self.run_on_loop(self.nodes.wait_until_started(fault.node))
-        return changed
+        return has_effect
+
+    def _is_possible(self, fault: faults.Fault) -> bool:
+        match fault:
+            case faults.Kill(effects=None) | faults.Restart() | faults.Pause() | faults.Resume():
+                return fault.node in self.servers
+            case faults.LinkFault() | faults.Heal() | faults.MessageFault():
+                return True
+        return False
 
     # --- clients ---
 
@@ -174,14 +187,22 @@ class ProgramEngine(RealTimeEngine):
     def invoke(
         self, node: NodeId, operation: Message, limit_ms: float, poll: Poll
     ) -> Returned | None:
-        body, record = _request_for(operation), self.nodes.router.record
-        server = self.servers[int(node[1:]) % len(self.servers)]
-        self.call_on_loop(record, node, "invoke", {"operation": operation})
-        result = _result_of(operation, self.request(node, server, body, limit_ms))
-        self.call_on_loop(
-            record, node, "return", {"outcome": result.outcome, "value": result.value}
-        )
+        return self.run_on_loop(self._run_operation(node, operation, limit_ms), poll)
+
+    async def _run_operation(self, client: NodeId, operation: Message, limit_ms: float) -> Returned:
+        """Send an operation as a lin-kv request, and record it in the history."""
+        body = _request_for(operation)
+        router = self.nodes.router
+        router.record(client, "invoke", {"operation": operation})
+        reply = await self._exchange(client, self._server_of(client), body, limit_ms)
+        result = _result_of(operation, reply)
+        router.record(client, "return", {"outcome": result.outcome, "value": result.value})
         return result
+
+    def _server_of(self, client: NodeId) -> NodeId:
+        """Assign the clients c0, c1 and so on to the servers in turn."""
+        number = int(client.removeprefix("c"))
+        return self.servers[number % len(self.servers)]
 
 
 def is_definite(reply: Body) -> bool:
@@ -203,6 +224,7 @@ def _request_for(operation: Message) -> Body:
 
 
 def _result_of(operation: Message, reply: Body | None) -> Returned:
+    """Interpret a reply. A missing key or a failed comparison is a result, not an error."""
     is_cas = isinstance(operation, CompareAndSet)
     if reply is None:
         return Returned("info")

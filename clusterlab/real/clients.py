@@ -6,6 +6,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection
+from concurrent.futures import Future
 from typing import Any, TypeAlias
 
 from clusterlab.core.delays import Delay, draw_ms
@@ -113,6 +114,19 @@ class ClientRunner:
         self._unpaused.set()
         self._incarnation = 0
         self._start_thread()
+
+    def start_operation(self, operation: Message, limit_s: float) -> Future[Returned | None]:
+        """Call `run_operation` in a thread, which doesn't delay the program's exit."""
+        result = Future[Returned | None]()
+
+        def run() -> None:
+            try:
+                result.set_result(self.run_operation(operation, limit_s))
+            except BaseException as error:  # noqa: BLE001 - the caller raises it
+                result.set_exception(error)
+
+        threading.Thread(target=run, name=f"client {self.node.id}", daemon=True).start()
+        return result
 
     def run_operation(self, operation: Message, limit_s: float) -> Returned | None:
         """Run one operation and record it. Return None if the client is down, busy or killed."""

@@ -15,13 +15,14 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Iterable
+from concurrent.futures import wait
 from contextlib import suppress
 from functools import partial
 from typing import Any, ClassVar, NamedTuple, override
 
 from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.process_details import describe_process
-from clusterlab._runtime.real_time import Poll, RealTimeEngine
+from clusterlab._runtime.real_time import POLL_S, Poll, RealTimeEngine
 from clusterlab.core import roster
 from clusterlab.core.errors import BadFault, ClusterStopped, ScenarioError
 from clusterlab.core.faults import (
@@ -47,7 +48,7 @@ from clusterlab.real.clients import AdminConnection, Caller, ClientRunner, Sessi
 from clusterlab.real.members import Members
 from clusterlab.real.tcp_proxies import TcpProxies
 
-POLL_INTERVAL_S = 0.1
+STATUS_INTERVAL_S = 0.1
 """The interval at which each server's status is polled."""
 
 
@@ -85,6 +86,7 @@ class ServerEngine(RealTimeEngine):
         self._start_s = time.monotonic()
         self._lock = RLock()  # guards the trace and the members' statuses
         self.fault_lock = RLock()
+        """Held while a fault is injected, so that its effects aren't mistaken for a crash."""
         self.server_health: dict[NodeId, Health] = dict.fromkeys(self.servers, "up")
         self._runners: dict[NodeId, ClientRunner] = {}
         self._clients: tuple[Node, ...] = ()
@@ -92,8 +94,8 @@ class ServerEngine(RealTimeEngine):
         self.members = Members(self.servers)
         self.proxies = TcpProxies(Switch(network), self.members.connection_owner)
         # Also stop the servers on garbage collection, such as when a notebook cell is rerun.
-        self._end = weakref.finalize(
-            owner, _end, self.members, self.proxies, self._runners, self.admin_connections
+        self._finalizer = weakref.finalize(
+            owner, _release, self.members, self.proxies, self._runners, self.admin_connections
         )
 
     # --- start and stop ---
@@ -102,9 +104,9 @@ class ServerEngine(RealTimeEngine):
         """Start a thread for each server, which follows its status."""
 
         def follow(name: NodeId) -> None:
-            while self._end.alive:
-                self._poll(name)
-                time.sleep(POLL_INTERVAL_S)
+            while self._finalizer.alive:
+                self._check_server(name)
+                time.sleep(STATUS_INTERVAL_S)
 
         for name in self.servers:
             threading.Thread(target=follow, args=(name,), name=f"poll {name}", daemon=True).start()
@@ -113,7 +115,7 @@ class ServerEngine(RealTimeEngine):
     def stop(self) -> None:
         if not self.is_stopped:
             self.is_stopped = True
-            self._end()
+            self._finalizer()
             self.on_stop()
 
     # --- inspection ---
@@ -160,7 +162,7 @@ class ServerEngine(RealTimeEngine):
             if not self.is_stopped:
                 self.trace.append(self.now_ms, node, kind, data)
 
-    def _poll(self, name: NodeId) -> None:
+    def _check_server(self, name: NodeId) -> None:
         """Record a running server's new status, or its unexpected exit."""
         if self.server_health[name] != "up":
             return
@@ -168,25 +170,25 @@ class ServerEngine(RealTimeEngine):
             self._record_exit(name)
             return
         try:
-            seen = self._system.status(name)
+            status = self._system.status(name)
         except Exception:  # noqa: BLE001 - keep the last known status
             return
         with self._lock:
             if self.server_health[name] == "up" and not self.is_stopped:
-                self._record_status(name, seen)
+                self._record_status(name, status)
 
-    def _record_status(self, name: NodeId, seen: dict[str, Any]) -> None:
+    def _record_status(self, name: NodeId, status: dict[str, Any]) -> None:
         """Store a server's status. If the status has changed, also record it in the trace."""
         with self._lock:
             before = self.statuses.get(name, {})
-            self.statuses[name] = seen
+            self.statuses[name] = status
             shown: StateData = {
-                "role": seen.get("role"),
-                "epoch": seen.get("epoch"),
-                "label": seen.get("label"),
+                "role": status.get("role"),
+                "epoch": status.get("epoch"),
+                "label": status.get("label"),
             }
-            if "items" in seen:
-                shown["items"] = seen["items"]
+            if "items" in status:
+                shown["items"] = status["items"]
             if any(before.get(key) != value for key, value in shown.items()):
                 self.record(name, "state", shown)
 
@@ -208,8 +210,9 @@ class ServerEngine(RealTimeEngine):
         caller = self._as_real_client(node)
         if caller.at is not None:
             check_name(caller.at, self.servers)
-        roster.register(self.trace, node, is_server=False)
-        self._clients, self.trace.nodes = self._clients + self.trace.nodes, ()
+        self._clients += (node.copy(),)
+        self.trace.meta["clients"] = [client.id for client in self._clients]
+        self.trace.meta["classes"][node.id] = type(node).__name__
         self.record(node.id, "start", {})
         connect = partial(self._system.session, caller)
         self._runners[node.id] = ClientRunner(caller, connect, self.record)
@@ -224,9 +227,9 @@ class ServerEngine(RealTimeEngine):
                 f"{node!r} is a client for clusterlab nodes, not for {self._system.name}. Use "
                 "start_client('c1', workload=...) instead."
             )
-        near = settings.get("servers", ())
+        servers = settings.get("servers", ())
         pace = {name: settings[name] for name in ("every_ms", "operations", "give_up_ms")}
-        at = near[0] if len(near) == 1 else None
+        at = servers[0] if len(servers) == 1 else None
         return self._system.client_class(node.id, at=at, workload=settings["workload"], **pace)
 
     @override
@@ -234,52 +237,69 @@ class ServerEngine(RealTimeEngine):
         self, node: NodeId, operation: Message, limit_ms: float, poll: Poll
     ) -> Returned | None:
         check_name(node, self.clients, "client")
-        return self._runners[node].run_operation(operation, limit_ms / 1000)
+        result = self._runners[node].start_operation(operation, limit_ms / 1000)
+        while not wait([result], POLL_S).done:
+            poll()
+        if self.is_stopped:  # the operation ended because its client was killed
+            raise ClusterStopped
+        return result.result()
 
     # --- faults ---
 
     @override
     def apply(self, fault: Fault) -> bool:
-        if isinstance(fault, Skew):
-            with self.fault_lock:
-                self._system.skew(fault)
-                self.record(fault.node, fault.kind, fault.data())
-            return True
         self._check_possible(fault)
         with self.fault_lock:
-            if isinstance(fault, LinkFault | Heal):
-                self.record(fault.affected_node, fault.kind, fault.data())
-                self.proxies.apply(fault)
-                return True
-            node = fault.affected_node or ""
-            if not has_effect(fault, self.health(node)):
-                return False
-            if node in self._runners:
-                self._apply_client_fault(self._runners[node], fault)
-            else:
-                self.apply_server_fault(node, fault)
-            return True
+            match fault:
+                case Skew():
+                    self._system.skew(fault)
+                    self._record_fault(fault)
+                case LinkFault() | Heal():
+                    self._record_fault(fault)
+                    self.proxies.apply(fault)
+                case _:
+                    return self._apply_process_fault(fault)
+        return True
 
     def _check_possible(self, fault: Fault) -> None:
-        if self._system.network_faults_error and isinstance(fault, LinkFault):
-            raise BadFault(self._system.network_faults_error)
-        if isinstance(fault, Link) and (fault.loss or fault.duplicate or fault.reorder):
-            raise BadFault(
-                "Real servers use TCP, which never exposes lost, duplicated or reordered data to "
-                "them. Use block or delay_ms instead."
-            )
-        known = (LinkFault, Heal, ProcessFault)
-        if not isinstance(fault, known) or (isinstance(fault, Kill) and fault.effects is not None):
-            raise unsupported(fault)
+        match fault:
+            case LinkFault() if self._system.network_faults_error:
+                raise BadFault(self._system.network_faults_error)
+            case Link() if fault.loss or fault.duplicate or fault.reorder:
+                raise BadFault(
+                    "Real servers use TCP, which never exposes lost, duplicated or reordered data "
+                    "to them. Use block or delay_ms instead."
+                )
+            case Kill() if fault.effects is not None:
+                raise unsupported(fault)
+            case Skew() | LinkFault() | Heal() | ProcessFault():
+                pass
+            case _:
+                raise unsupported(fault)
+
+    def _record_fault(self, fault: Fault) -> None:
+        self.record(fault.affected_node, fault.kind, fault.data())
+
+    def _apply_process_fault(self, fault: Fault) -> bool:
+        node = fault.affected_node
+        assert node is not None
+        if not has_effect(fault, self.health(node)):
+            return False
+        if node in self._runners:
+            self._apply_client_fault(self._runners[node], fault)
+        else:
+            self.apply_server_fault(node, fault)
+        return True
 
     def _apply_client_fault(self, runner: ClientRunner, fault: Fault) -> None:
-        self.record(fault.affected_node, fault.kind, fault.data())
-        if isinstance(fault, Kill):
-            runner.kill()
-        elif isinstance(fault, Pause):
-            runner.pause()
-        else:
-            runner.resume()
+        self._record_fault(fault)
+        match fault:
+            case Kill():
+                runner.kill()
+            case Pause():
+                runner.pause()
+            case Resume() | Restart():
+                runner.resume()
 
     def apply_server_fault(self, name: NodeId, fault: Fault) -> None:
         """Kill, pause, resume or restart a server. The caller holds `fault_lock`."""
@@ -289,21 +309,22 @@ class ServerEngine(RealTimeEngine):
                 self.members.kill(name)
                 with self._lock:
                     self.statuses.pop(name, None)
-                    self.record(name, fault.kind, fault.data())
+                    self._record_fault(fault)
             case Pause():
                 self.server_health[name] = "paused"
                 self.members.pause(name)
-                self.record(name, fault.kind, fault.data())
+                self._record_fault(fault)
             case Resume():
-                self.record(name, fault.kind, fault.data())
+                self._record_fault(fault)
                 self.members.resume(name)
                 self.server_health[name] = "up"
             case Restart(disk=disk):
                 if disk == "lose":
                     self.members.lose_disk(name)
-                self.record(name, fault.kind, fault.data())
+                self._record_fault(fault)
+                start = self._system.rejoin if disk == "lose" else self._system.start
                 try:
-                    (self._system.rejoin if disk == "lose" else self._system.start)(name)
+                    start(name)
                 except BaseException:
                     # The member still counts as dead, so kill any processes that started.
                     self.members.kill(name)
@@ -331,12 +352,13 @@ def weakly[**P, T](method: Callable[P, T]) -> Callable[P, T]:
     return call
 
 
-def _end(
+def _release(
     members: Members,
     proxies: TcpProxies,
     runners: dict[NodeId, ClientRunner],
     admin_connections: dict[NodeId, AdminConnection],
 ) -> None:
+    """End an engine's clients, servers and connections."""
     for runner in runners.values():
         runner.kill()
     members.stop()

@@ -6,7 +6,14 @@ from collections.abc import Iterator
 import pytest
 
 from clusterlab import Client, Put, Raft, watch
-from clusterlab.core.errors import BadFault, OperationUnknown, ScenarioError, UnknownName
+from clusterlab._runtime.waiting import Wait
+from clusterlab.core.errors import (
+    BadFault,
+    ClusterStopped,
+    OperationUnknown,
+    ScenarioError,
+    UnknownName,
+)
 from clusterlab.experiments import known
 from clusterlab.real import EtcdClient, EtcdCluster, ports
 from clusterlab.real.etcd import Gateway, encode_base64
@@ -170,3 +177,14 @@ def test_an_unknown_path_raises_an_error(etcd: EtcdCluster) -> None:
 def test_histories_match_etcds_consistency_guarantees() -> None:
     outcome = known("real")["etcd-partition"]().run()
     assert outcome.ok, outcome.failures()
+
+
+@pytest.mark.long
+def test_an_operation_that_waits_shows_progress_and_notices_a_stop(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with EtcdCluster(1) as cluster:
+        cluster.pause(cluster.servers[0])
+        monkeypatch.setattr(Wait, "poll", lambda _: cluster.stop())
+        with pytest.raises(ClusterStopped):
+            cluster.put("x", 1)
