@@ -20,8 +20,8 @@ Read `actor.py` first, then `host.py`. These steps follow `Cluster(Raft.group(5)
 
 1. `Raft.group` returns five ordinary objects. `Cluster`, in the top-level package, chooses an
    engine. Where Ray can run, it returns this package's `LiveCluster` (`cluster.py`), whose
-   `LiveEngine` (`engine.py`) starts Ray if necessary (`session.py`). Elsewhere, it returns the
-   simulator.
+   `LiveEngine` (`engine.py`) starts Ray if necessary (`startup.py`, `session.py`). Elsewhere, it
+   returns the simulator.
 2. `Supervisor.start_servers` (`supervisor.py`) calls `Processes.make` (`processes.py`) for each
    node. That method creates a Ray actor, which is one operating system process, or reuses an idle
    one.

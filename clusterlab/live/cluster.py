@@ -15,6 +15,7 @@ from clusterlab.core.node import Node, NodeId
 from clusterlab.core.requests import ClientFactory
 from clusterlab.live.engine import LiveEngine
 from clusterlab.live.session import Progress
+from clusterlab.live.startup import Startup
 
 
 class LiveCluster(BaseCluster):
@@ -86,7 +87,7 @@ class LiveCluster(BaseCluster):
             nodes, seed=seed, network=network or Network(), speed=speed, record=record
         )
         super().__init__(RealTimeControl(engine), client=client, speed=speed)
-        engine.start(nodes, address=address, directory=directory, progress=progress)
+        engine.start(Startup(nodes, address=address, directory=directory, progress=progress))
 
     def __del__(self) -> None:
         if "_control" in vars(self) and self.is_running and not sys.is_finalizing():

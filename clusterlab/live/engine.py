@@ -1,28 +1,26 @@
 """The live engine, in which each server is a separate process and faults are real.
 
-`LiveEngine` owns the run's files, waits for conditions and reads the nodes' states. It leaves
-starting and watching the processes to `supervisor.py`, and faults to `fault_injector.py`.
+`LiveEngine` waits for conditions, rewinds, and connects the parts that do the rest:
+
+| module | job |
+|---|---|
+| `startup.py` | joins Ray, creates the run's folders and reports progress |
+| `supervisor.py` | starts and watches the processes |
+| `fault_injector.py` | injects faults |
+| `inspector.py` | reads the nodes' states, and takes snapshots |
 """
 
-import math
-import shutil
-import sys
-import tempfile
 import threading
 import time
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, ExitStack
 from functools import partial
-from pathlib import Path
-from typing import Any, ClassVar, Self, cast, override
+from typing import Any, ClassVar, Self, override
 
-from clusterlab._runtime import temporary
 from clusterlab._runtime.interrupts import allow_interrupt, deferring_interrupts
 from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.real_time import Poll, RealTimeEngine
-from clusterlab._runtime.starting import shown_as_starting
-from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core import roster
 from clusterlab.core.engine import RewindableEngine
 from clusterlab.core.errors import ScenarioError
@@ -30,41 +28,42 @@ from clusterlab.core.faults import Fault, Health, Restart, Resume, inject_with_p
 from clusterlab.core.history import Returned
 from clusterlab.core.marks import Place
 from clusterlab.core.network import Network
-from clusterlab.core.node import Message, Node, NodeId, restart
-from clusterlab.core.snapshot import ClusterSnapshot, InFlight, PendingTimer
+from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.snapshot import ClusterSnapshot
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent, StateData
 from clusterlab.live import host_faults
-from clusterlab.live.clocks import CLOCK_FILE, ClusterClock
+from clusterlab.live.clocks import ClusterClock
 from clusterlab.live.collect import Collector
-from clusterlab.live.disk import read_disk
 from clusterlab.live.fault_injector import FaultInjector
 from clusterlab.live.host import Host
+from clusterlab.live.inspector import Inspector
 from clusterlab.live.pace import LivePacer
-from clusterlab.live.processes import CLIENTS, Processes
-from clusterlab.live.remains import Memory, Remains
+from clusterlab.live.processes import Processes
 from clusterlab.live.remote import Machines
 from clusterlab.live.rewind import Gate, check_resumable, counts_at, end_of_step
-from clusterlab.live.session import PREFIX, Progress, session
+from clusterlab.live.session import Progress, session
+from clusterlab.live.startup import Folders, Startup
 from clusterlab.live.supervisor import Supervisor, remove_old_files
 from clusterlab.live.wire import Wire, vocabulary
 
 TICK_S = 1 / 30
+"""How often the collector thread runs."""
+TICK_PAUSE_MIN_S = 0.005
+"""How long that thread leaves to the others after a tick that overran."""
+LAST_TICK_LIMIT_S = 5.0
+"""How long `stop` waits for that thread to end."""
+WAIT_SLICE_S = 0.05
+"""The longest that a wait goes without showing progress or noticing an interrupt."""
+RESULT_GRACE_S = 0.5
+"""How long after an operation's time limit its result may still be on its way to the driver."""
 TRACE_LIMIT = 1_000_000
 """Once the trace has this many events, further messages, timers and saves are left out."""
-NOTICE_LIMIT_MS = 60_000
+CRASH_NOTICE_LIMIT_MS = 60_000
+"""How long a repair waits for the supervisor to notice that a node has crashed."""
 SHUT_DOWN = (
     "This cluster stopped because ray.shutdown() was called. Create a new cluster, which starts "
     "Ray again. To stop a cluster, use cluster.stop() instead."
 )
-
-
-def _sent(events: Iterable[AnyEvent]) -> Iterator[InFlight]:
-    """Yield the messages that these events put on the network."""
-    for event in events:
-        if event.kind == "send" and (delay_ms := event.data.get("delay_ms")) is not None:
-            dst, msg = event.data["dst"], event.data["msg"]
-            yield InFlight(cast("NodeId", event.node), dst, msg, event.at_ms + delay_ms, event.seq)
 
 
 class LiveEngine(RealTimeEngine, RewindableEngine):
@@ -78,7 +77,8 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         self, nodes: list[Node], *, seed: int, network: Network, speed: float, record: bool
     ) -> None:
         super().__init__(nodes, seed=seed, network=network)
-        self._speed, self._record = speed, record
+        self._speed = speed
+        self._record = record
         self._trace.meta["record"] = record
         self.can_rewind = record
         self._clock = ClusterClock(time.monotonic(), speed)
@@ -88,114 +88,75 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         self._pacer_lock = RLock()
         self._ticked = threading.Condition(RLock())
         self._failures: list[Exception] = []
-        self._lost: set[str] = set()  # machines whose loss was reported
-        self._remains = Remains()
+        self._lost_machines: set[str] = set()  # those whose loss was reported
         self._is_connected: Callable[[], bool] = lambda: True
         self._ended_by_shutdown = False
         self._cleanups = ExitStack()
         """What `stop` has to undo, however far `start` has got."""
 
+        # These need a connection to Ray, so `start` creates them.
+        self.machines: Machines
+        self.processes: Processes
+        self._progress: Progress
+        self._folders: Folders
+        self._wire: Wire
+        self._collector: Collector
+        self._supervisor: Supervisor
+        self._injector: FaultInjector
+        self._inspector: Inspector
+
     # --- start and stop ---
 
-    def start(
-        self,
-        nodes: list[Node],
-        *,
-        address: str | None,
-        directory: str | Path | None,
-        progress: Progress | None,
-    ) -> None:
+    def start(self, startup: Startup) -> None:
         """Start Ray if necessary, and then the servers. After an error, nothing is left."""
-        self._progress = progress or _print_progress
+        self._progress = startup.progress
         try:
-            if address in (None, "local"):
-                session.check_memory_for(len(nodes) + 1)  # the clients share one more process
-            is_drawn = progress is None and session.spares.count(only_up=True) < len(nodes)
-            with shown_as_starting(self.servers if is_drawn else ()):
-                self._cleanups.callback(session.leave, self)
-                session.join(self, address, self._progress)
-                self._prepare(nodes, address, directory)
-                self._start_servers(nodes)
-            if address not in (None, "local"):
-                self._progress(self._describe_placement())
-            thread = threading.Thread(
-                target=_collect, args=(weakref.ref(self),), name="clusterlab-collect", daemon=True
-            )
-            thread.start()
-            self._cleanups.callback(_wait_for_end, thread)
+            with startup.joining_ray(self, self._cleanups):
+                self._folders = startup.create_folders(self._cleanups)
+                self.machines = startup.find_machines(self._folders)
+                self._create_parts(startup.nodes)
+                with startup.reporting_servers():
+                    self._start_servers(startup.nodes)
+            startup.report_placement(self.servers_by_machine())
+            self._start_collector_thread()
         except BaseException:
             self.stop()
             raise
 
-    def _prepare(self, nodes: list[Node], address: str | None, kept: str | Path | None) -> None:
-        """Create the run's folders, and the objects that will look after its processes."""
-        self._wire = Wire(vocabulary(nodes))
-        folder = session.folder
-        if folder is None:  # an external Ray cluster won't clean up our files
-            folder = temporary.TemporaryFolder(PREFIX)
-            self._cleanups.callback(folder.remove)
-        root = session.directory or folder.path
-        self._directory = self._make_directory(kept, root)
-        self._sockets = self._make_temporary_directory("mail-", root)
-        self.machines = Machines.find(address, self._directory, self._sockets, len(nodes))
-        if address not in (None, "local") and self.machines.local in self.machines.for_servers:
-            session.check_memory_for(math.ceil(len(nodes) / len(self.machines.for_servers)) + 1)
-        self._collector = Collector(
-            self._trace, self.statuses, self._wire, TRACE_LIMIT, self.machines.fetch
+    def _create_parts(self, nodes: list[Node]) -> None:
+        self._wire = wire = Wire(vocabulary(nodes))
+        self._collector = collector = Collector(
+            self._trace, self.statuses, wire, TRACE_LIMIT, self.machines.fetch
         )
-        if session.directory is None:
-            self.machines.local.home = root
-        self.processes = processes = Processes(self._wire, self._directory, self.machines, folder)
-        self._supervisor = Supervisor(
+        self.processes = processes = Processes(
+            wire, self._folders.files, self.machines, self._folders.temporary
+        )
+        self._supervisor = supervisor = Supervisor(
             processes,
-            self._collector,
-            self._wire,
+            collector,
+            wire,
             self._failures,
             network=self.network,
             seed=self.seed,
             record=self._record,
         )
-        self._injector = FaultInjector(
-            self._supervisor, processes, self._collector, self._control_lock
-        )
+        self._injector = FaultInjector(supervisor, processes, collector, self._control_lock)
+        self._inspector = Inspector(self, supervisor, processes, collector, wire)
         self._is_connected = lambda: processes.connection.is_open
         self._cleanups.callback(self._stop_processes)
 
-    def _make_directory(self, kept: str | Path | None, root: Path) -> Path:
-        if kept is None:
-            return self._make_temporary_directory("run-", root)
-        path = Path(kept).absolute()
-        path.mkdir(parents=True, exist_ok=True)
-        for name in (*self.servers, CLIENTS):
-            remove_old_files(path, name)
-        self._cleanups.callback((path / CLOCK_FILE).unlink, missing_ok=True)
-        return path
-
-    def _make_temporary_directory(self, prefix: str, root: Path) -> Path:
-        path = Path(tempfile.mkdtemp(prefix=prefix, dir=root))
-        self._cleanups.callback(shutil.rmtree, path, ignore_errors=True)
-        return path
-
     def _start_servers(self, nodes: list[Node]) -> None:
-        subject = f"{len(nodes)} nodes, each" if len(nodes) > 1 else "1 node"
-        self._progress(f"starting {subject} in its own process ...")
-        start_s = time.monotonic()
         self._supervisor.start_servers(nodes, self._speed)
         self._clock = self.processes.clock
         self.pacer = LivePacer(self.processes, self._collector, self.demand, self._pacer_lock)
         self._cleanups.callback(self.pacer.stop)
-        subject = f"{len(nodes)} nodes are" if len(nodes) > 1 else "1 node is"
-        self._progress(f"{subject} up ({time.monotonic() - start_s:.1f} s).")
 
-    def _describe_placement(self) -> str:
-        """Return a message that lists the nodes on each machine."""
-        placement = self.servers_by_machine()
-        if len(placement) == 1:
-            return (
-                "This Ray cluster has only one machine, so all nodes run on it. To add another "
-                "machine, run `ray start --address=...` there."
-            )
-        return "; ".join(f"{name}: {', '.join(nodes)}" for name, nodes in placement.items())
+    def _start_collector_thread(self) -> None:
+        thread = threading.Thread(
+            target=_collect, args=(weakref.ref(self),), name="clusterlab-collect", daemon=True
+        )
+        thread.start()
+        self._cleanups.callback(_wait_for_end, thread)
 
     @override
     @deferring_interrupts()
@@ -211,11 +172,12 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
     def _stop_processes(self) -> None:
         """End the processes, but keep the nodes' last states and events."""
         processes = self.processes
+        remains = self._inspector.remains
         try:
-            self._remains.keep(processes.stop(processes.all()), processes)
+            remains.keep(processes.stop(processes.all()), processes)
         finally:
             self._end_ms = self.now_ms
-            self._remains.close()
+            remains.close()
         self._collector.finish()
         self._supervisor.process_crashes()
         processes.leave()
@@ -258,8 +220,9 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         with self.demand.waiting(end_ms):
             while (left_s := seconds_left()) > 0:
                 poll()
+                slice_s = WAIT_SLICE_S if self._clock.is_held else min(left_s, WAIT_SLICE_S)
                 with deferring_interrupts(), self._ticked:
-                    self._ticked.wait(0.05 if self._clock.is_held else min(left_s, 0.05))
+                    self._ticked.wait(slice_s)
                 if is_met():
                     return True
         return False
@@ -280,9 +243,8 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
     def place_after(self, count: int, at_ms: float) -> Place:
         trace = self.trace
         count = end_of_step(trace, count)
-        return Place(
-            0, min(at_ms, trace[count].at_ms if count < len(trace) else self.now_ms), count
-        )
+        latest_ms = trace[count].at_ms if count < len(trace) else self.now_ms
+        return Place(0, min(at_ms, latest_ms), count)
 
     @override
     def places_at(self, at_ms: float) -> tuple[Place, Place]:
@@ -365,8 +327,8 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
     def _report_lost_machines(self) -> None:
         """Report each lost machine once, with the nodes that were on it."""
         for machine in self.machines.for_servers:
-            if machine.gone and machine.name not in self._lost:
-                self._lost.add(machine.name)
+            if machine.gone and machine.name not in self._lost_machines:
+                self._lost_machines.add(machine.name)
                 nodes = [p.name for p in self.processes.all() if p.machine is machine]
                 message = (
                     f"The machine {machine.name} is gone, along with {' and '.join(nodes)}. The "
@@ -384,25 +346,7 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
 
     @override
     def state(self, node: NodeId) -> dict[str, Any]:
-        if (memory := self._read_memory(node)) is not None:
-            return dict(memory[0])
-        # The disk holds only the fields that changed. The others keep their initial values.
-        return {**self._supervisor.initial_nodes[node].saved(), **self._read_disk(node)}
-
-    def _read_memory(self, node: NodeId) -> Memory | None:
-        """Return a node's fields and timers, or None if its process can't report them."""
-        process, memory = self.processes.of(node), None
-        is_launching = self._supervisor.is_dead(node) and not process.has_started
-        if not self.is_stopped and process.alive and not process.paused and not is_launching:
-            memory = self.processes.query(process, Host.state, node)
-        # A stopped cluster's process may already belong to the next cluster.
-        return self._remains.memory(node, self._wire) if self.is_stopped else memory
-
-    def _read_disk(self, node: NodeId) -> dict[str, Any]:
-        process, saved = self.processes.of(node), {}
-        if not self.is_stopped:
-            saved = read_disk(process.disk, node, self._wire, process.machine.call)
-        return self._remains.disk(node, self._wire) if self.is_stopped else saved
+        return self._inspector.state(node)
 
     @override
     def health(self, node: NodeId) -> Health:
@@ -419,45 +363,7 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
 
     @override
     def snapshot(self) -> ClusterSnapshot | None:
-        """Return an approximate snapshot of the cluster, which keeps running in the meantime.
-
-        The nodes are queried one after another. So that no message is missing, the snapshot has
-        every message that was in flight during that time, even if its receiver has handled it.
-        """
-        now_ms, names = self.now_ms, self.servers + self.clients
-        if not all(self.processes.of(name).machine.is_responsive for name in names):
-            return None
-        first = len(self.trace.events)
-        in_flight = self._collector.in_flight()
-        nodes, timers = {}, []
-        for name in names:
-            node = self._supervisor.initial_nodes[name].copy()
-            if self._supervisor.health[name] == "up":
-                result = self._read_memory(name)
-                if result is None:
-                    return None
-                state, pending = result
-                vars(node).update(state)
-                timers += [PendingTimer(name, timer, due_ms, 0) for timer, due_ms in pending]
-            else:
-                node = restart(node, self.state(name))
-            nodes[name] = node
-        events = list(self.trace.events)
-        listed = {message.seq for message in in_flight}
-        in_flight += [message for message in _sent(events[first:]) if message.seq not in listed]
-        return ClusterSnapshot(
-            now_ms=now_ms,
-            servers=[nodes[name] for name in self.servers],
-            clients=[nodes[name] for name in self.clients],
-            disks={name: node.saved() for name, node in nodes.items()},
-            dead=frozenset(name for name in names if self._supervisor.health[name] == "dead"),
-            paused=frozenset(name for name in names if self._supervisor.health[name] == "paused"),
-            timers=sorted(timers, key=lambda timer: timer.due_ms),
-            faults=tuple(self._supervisor.network_faults),
-            statuses={name: cast("StateData", self.status(name)) for name in names},
-            in_flight=in_flight,
-            events=events,
-        )
+        return self._inspector.snapshot()
 
     # --- new nodes and operations ---
 
@@ -473,7 +379,7 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         with self._control_lock:
             if self.processes.place(node.id) is self.machines.local:
                 session.check_memory_for(1)
-            remove_old_files(self._directory, node.id)
+            remove_old_files(self._folders.files, node.id)
             self._supervisor.add_server(node, partial(roster.register, self._trace, is_server=True))
 
     @override
@@ -490,17 +396,24 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
 
         with self.demand.waiting():
             if self.health(node) != "dead":
-                call = self.processes.invoke(process, node, operation, end_ms)
-                while self._clock.seconds(self.now_ms - end_ms) < 0.5:
-                    is_done, result = call(0.05)
-                    if is_done:
-                        if result is not None:
-                            return result
-                        break
-                    self._raise_failure()
-                    poll()
+                result = self._await_result(node, operation, end_ms, poll)
+                if result is not None:
+                    return result
             # No result will arrive, but waiting can still raise an error that explains the failure.
             self.wait_until(check_process, end_ms, poll)
+        return None
+
+    def _await_result(
+        self, node: NodeId, operation: Message, end_ms: float, poll: Poll
+    ) -> Returned | None:
+        """Hand an operation to a node's process, and return the result if that process has one."""
+        call = self.processes.invoke(self.processes.of(node), node, operation, end_ms)
+        while self._clock.seconds(self.now_ms - end_ms) < RESULT_GRACE_S:
+            is_done, result = call(WAIT_SLICE_S)
+            if is_done:
+                return result
+            self._raise_failure()
+            poll()
         return None
 
     @override
@@ -542,7 +455,7 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
                 process, host_faults.cancel_kill, node
             ):
                 # The node has just crashed, and can be restarted only once that has been noticed.
-                self.wait_until(has_crashed, self.now_ms + NOTICE_LIMIT_MS, allow_interrupt)
+                self.wait_until(has_crashed, self.now_ms + CRASH_NOTICE_LIMIT_MS, allow_interrupt)
             self._injector.pending_kills.discard(node)
 
 
@@ -555,16 +468,9 @@ def _collect(engine_ref: weakref.ref[LiveEngine]) -> None:
             return
         engine.tick()
         del engine
-        time.sleep(max(0.005, TICK_S - (time.monotonic() - start_s)))
+        time.sleep(max(TICK_PAUSE_MIN_S, TICK_S - (time.monotonic() - start_s)))
 
 
 def _wait_for_end(thread: threading.Thread) -> None:
     if thread is not threading.current_thread():
-        thread.join(5.0)
-
-
-def _print_progress(text: str) -> None:
-    """Print progress if the output is a notebook or a terminal."""
-    if ipython_shell() is not None or sys.stdout.isatty():
-        sys.stdout.write(text + "\n")
-        sys.stdout.flush()
+        thread.join(LAST_TICK_LIMIT_S)

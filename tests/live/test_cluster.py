@@ -556,7 +556,7 @@ def test_a_failed_start_leaves_nothing_running(cluster: LiveCluster) -> None:
         trap: object = None
 
     def files() -> set[str]:
-        return {path.name for path in engine_of(cluster)._directory.parent.iterdir()}
+        return {path.name for path in engine_of(cluster)._folders.files.parent.iterdir()}
 
     def hosts() -> set[int]:
         """The ids of the processes that run nodes, without idle ones."""
@@ -585,7 +585,7 @@ def test_a_process_with_outdated_code_is_not_reused(monkeypatch) -> None:
 def test_an_unreferenced_cluster_stops_itself() -> None:
     cluster: LiveCluster | None = LiveCluster(counters(1), progress=quiet)
     assert isinstance(cluster, LiveCluster)
-    directory = engine_of(cluster)._directory
+    directory = engine_of(cluster)._folders.files
     cluster = None
     assert wait_for(lambda: not directory.exists(), 60)
 

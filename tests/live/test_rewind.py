@@ -41,7 +41,7 @@ def test_faults_after_a_rewind_land_at_its_moment_and_only_waiting_moves_the_clo
 
 def test_a_failed_rewind_leaves_the_old_run_and_no_rewind_leaves_files(tmp_path, monkeypatch):
     def count_files():
-        return len([*tmp_path.iterdir(), *engine_of(cluster)._sockets.iterdir()])
+        return len([*tmp_path.iterdir(), *engine_of(cluster)._folders.sockets.iterdir()])
 
     def begin_and_fail(processes, starts):
         monkeypatch.undo()
