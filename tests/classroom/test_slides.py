@@ -159,7 +159,7 @@ SHOWN = {
     "a<!-- SECRET -->b": "<p>ab</p>",
     "![](attachment:1.png)": f"data:image/png;base64,{PNG}",
     "![](a%20b.svg)": "data:image/svg+xml;base64,",
-    "<img src='a b.svg' width=200 onerror='alert(1)'>": 'width="200">',
+    "<img src='a b.svg' width=200 onerror='alert(1)' x.y=a>": 'width="200">',
     "<table cellpadding=4><tr><td bgcolor=red>a": 'cellpadding="4"><tbody><tr><td bgcolor="red">',
     "<ol type=a reversed><li value=3>a": '<ol type="a" reversed=""><li value="3">',
     "<svg viewBox='0 0 1 1'><text visibility=hidden>a": '<text visibility="hidden">',
@@ -172,6 +172,7 @@ def test_markdown_is_read_as_in_jupyterlab(load):
     slides, warnings = load(*(text(f"# Title\n\n{s}", attachments=pasted) for s in SHOWN))
     assert [warning.partition(": ")[2] for warning in warnings] == [
         "The attribute onerror of <img> is left out.",
+        "The attribute x.y of <img> is left out.",
         "The attribute href of <a> is left out.",
     ]
     for slide, html in zip(slides, SHOWN.values(), strict=True):
