@@ -762,7 +762,7 @@ def unnamed(fake: FakeRay, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]
     fake._init = fails(RuntimeError("The raylet timed out. See its log."))
     monkeypatch.delenv("CLUSTERLAB_ENGINE", raising=False)
     monkeypatch.setattr("clusterlab.cluster._best_engine", lambda: "live")
-    for name in ("session", "engine", "processes"):
+    for name in ("session", "startup", "engine", "processes"):
         monkeypatch.setattr(f"clusterlab.live.{name}.session", session)
     yield session
     session._await_abandoned()
