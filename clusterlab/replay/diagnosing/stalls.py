@@ -568,8 +568,9 @@ def behavior(step: RecordedStep) -> tuple[Any, ...]:
 
 def _ends_of(event: AnyEvent) -> tuple[NodeId | None, ...]:
     """Return an event's node, and the sender of its message."""
-    has_sender = event.kind in ("deliver", "drop")
-    return (event.node, event.data["src"]) if has_sender else (event.node,)
+    if event.kind in ("deliver", "drop"):
+        return event.node, event.data["src"]
+    return (event.node,)
 
 
 def _has_entry(value: Any, name: NodeId | None) -> bool:
