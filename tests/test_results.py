@@ -315,6 +315,8 @@ NOT_RESULTS = {
     "check.search.node_steps.StepOutcome",
     "fuzz.shrinker.passes.ReplayResult",
     "histories.isolation.write_orders.WriteOrderResult",
+    "notebook.playing.rehearsal.Outcome",
+    "notebook.playing.rehearsal.Rehearsal",
     "experiments.bounded_model.LargerBoundsResult",  # its `report` is the result
     # Records that are not the verdict of a check
     "core.history.History",

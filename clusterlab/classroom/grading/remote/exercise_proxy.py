@@ -190,7 +190,7 @@ class AnswerSandbox(Sandbox):
                     raise SandboxBrokenError(GARBLED) from error
                 result = method(*positional, **named) if callable(method) else method
                 outcomes.append(copy_value([result, _config_and_fields(node, type(node))[1]]))
-        loop = max(lines, key=lines.__getitem__, default=name)
+        loop = max(lines, key=lambda line: lines[line], default=name)
         raise NodeError(f"Your code doesn't terminate in {loop}. Look for an infinite loop.")
 
     def function_proxy(self) -> Callable[..., Any]:
