@@ -208,7 +208,7 @@ class StoreHistory:
         has_work = step.changed or step.event.kind == "restart" or step.has_output("error")
         if step.node not in self.groups or not has_work:
             return []
-        events = []
+        events: list[StoreCall] = []
         earlier_calls = Counter[str]()
         for call in self._recorder.calls_in(step):
             assert call.after is not None
