@@ -23,7 +23,7 @@ from clusterlab.replay.diagnosing.diagnosis import (
     summary_of,
 )
 from clusterlab.replay.diagnosing.stall_story import StallStory
-from clusterlab.replay.diagnosing.stalls import Stall
+from clusterlab.replay.diagnosing.stalls import Cause, Stall
 from clusterlab.replay.story import Story, explain_run
 
 PROGRESS_INTERVAL_S = 1.0
@@ -199,7 +199,8 @@ class Report(Result):
             )
         summary = summary_of(self.property or "", self.explanation)
         if self.loop:
-            return diagnose_stall(self.trace, self.nodes, summary, self.trace[-1].at_ms, [])
+            end_ms = self.trace[-1].at_ms
+            return diagnose_stall(self.trace, self.nodes, summary, end_ms, [], cause=Cause())
         return diagnose_trace(
             self.trace,
             self.nodes,

@@ -206,7 +206,7 @@ def diagnose_stall(
     faults: Sequence[str],
     *,
     is_consensus: bool = False,
-    cause: Cause = Cause(),  # noqa: B008 - immutable
+    cause: Cause | None = None,
     evidence: Callable[[Sequence[RecordedStep]], Iterable[Clue]] = lambda _: (),
 ) -> Diagnosis:
     """Explain a run that violates a liveness property, or that ends without a violation to shrink.
@@ -218,11 +218,13 @@ def diagnose_stall(
         end_ms: The time at which the run ended.
         faults: A heading, followed by the lines that list the run's faults.
         is_consensus: As in `diagnose_trace`.
-        cause: What a search has established about the stall.
+        cause: What a search has established about the stall. Without it, the run may have failed
+            in another way, so the nodes in the summary aren't taken to be stuck.
         evidence: A function that returns the caller's own clues. It gets a sample of the steps,
             in which those that concern the stuck node come first.
     """
-    stall, diagrams = Stall(trace, nodes, end_ms, summary, cause), LogDiagrams()
+    missing = "" if cause is None else summary
+    stall, diagrams = Stall(trace, nodes, end_ms, missing, cause or Cause()), LogDiagrams()
     examined, steps, story = stall.trace, stall.steps, StallStory(stall)
     logs = log_diagram(diagrams, nodes, stall.last.values(), "Logs:")
     cut = "" if examined is trace else " (the report skips the rest of this long run)"

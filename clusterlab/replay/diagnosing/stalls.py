@@ -301,7 +301,7 @@ class Stall:
         main = self._around_turn(before)
         start = -1 if self.turn is None else self.turn.seq
         later = [s for s in before if s.event.seq > start and s.input and s not in main]
-        if self.loop and self.stuck is None:
+        if self.stuck is None and not self.is_deadlock:
             return main  # nothing singles out any other step
         count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(main)
         return sorted([*main, *self._unusual(later)[:count]], key=lambda step: step.number)
