@@ -259,8 +259,7 @@ class Faults:
 
     def _check_lasting(self) -> None:
         names = get_args(Lasting)
-        is_list = isinstance(self.lasting, Collection) and not isinstance(self.lasting, str)
-        if not is_list or any(name not in names for name in self.lasting):
+        if not _is_collection_of(names, self.lasting):
             raise ScenarioError(
                 f"lasting={self.lasting!r} is not valid. Use a tuple with some of {names!r}, such "
                 "as `lasting=('slow-node',)`."
@@ -424,6 +423,12 @@ def check_link(faults: Faults, link: Network) -> None:
             f"beyond Faults(delay_max_ms={faults.delay_max_ms!r}). Remove `network`, or raise the "
             "bound."
         )
+
+
+def _is_collection_of(names: Collection[str], value: object) -> bool:
+    if isinstance(value, str) or not isinstance(value, Collection):
+        return False
+    return all(name in names for name in value)
 
 
 def _are_fault_classes(kinds: object) -> bool:

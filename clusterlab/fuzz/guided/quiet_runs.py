@@ -110,7 +110,7 @@ class QuietRun:
             "operation": self._operation,
             "power cut": self._power_cut,
         }
-        faults = {
+        faults: dict[str, Callable[[], Plan]] = {
             "restart receiver": self._restart_receiver,
             "crash receiver": self._crash_receiver,
             "crash sender": self._crash_sender,
@@ -119,7 +119,7 @@ class QuietRun:
             "lose each": lambda: self._each_kind(self._adversary.drop),
             "delay each": lambda: self._each_kind(self._delay),
             "repeat each": lambda: self._each_kind(self._repeat),
-            "none": lambda: iter(()),
+            "none": self._nothing,
         }
         self._adversary.start(self._count_traffic())
         has_episode = self._episode != "operation" or self._has_operations
@@ -274,6 +274,9 @@ class QuietRun:
         if self._trigger is None:
             return bool(step.saved)
         return any(step.received == message.msg for message in self._trigger.sent)
+
+    def _nothing(self) -> Plan:
+        yield from ()
 
     def _restart_receiver(self) -> Plan:
         if step := (yield self._aim()):

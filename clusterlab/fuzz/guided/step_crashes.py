@@ -130,9 +130,9 @@ def _broadcasts(trace: Trace, down: Collection[NodeId]) -> Iterator[_Broadcast]:
     for step in _steps(trace):
         by_kind: defaultdict[str, dict[int, NodeId]] = defaultdict(dict)
         for seq in step.sends if step.before_ms <= step.at_ms else ():
-            sent = dict(trace[seq].data)
-            if sent["dst"] not in (step.node, *down):
-                by_kind[type(sent["msg"]).__name__][seq] = sent["dst"]
+            event = trace[seq]
+            if event.kind == "send" and event.data["dst"] not in (step.node, *down):
+                by_kind[type(event.data["msg"]).__name__][seq] = event.data["dst"]
         yield from (_Broadcast(step, *item) for item in by_kind.items() if len(item[1]) > 1)
 
 
