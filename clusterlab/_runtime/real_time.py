@@ -35,6 +35,7 @@ class RealTimeEngine(Engine):
         self.statuses: dict[NodeId, Mapping[str, Any]] = {}
         self.demand = Demand()
         self.is_stopped = False
+        self.stopped_at_ms = 0.0
         self.on_stop: Callable[[], None] = lambda: None
         """Called when the engine has stopped, which it may do without being asked."""
 

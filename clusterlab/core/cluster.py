@@ -463,7 +463,7 @@ class BaseCluster:
             ScenarioError: A different node has the same ID, the protocol's members are fixed, or
                 this is a cluster of real servers.
         """
-        servers = self._ask(roster.initial_servers)
+        servers = [self._initial_node(name) for name in self.servers]
         peer = servers[0] if isinstance(node, str) else reconfiguration.group_to_join(node, servers)
         if peer is None:
             self._control.add_node(cast("Node", node), is_server=True)
@@ -491,7 +491,13 @@ class BaseCluster:
         self.kill(node)
 
     def _initial_node(self, name: NodeId) -> Node:
-        return next(node for node in self._ask(lambda e: e.initial_nodes()) if node.id == name)
+        for node in self._ask(lambda engine: engine.initial_nodes()):
+            if node.id == name:
+                return node
+        raise ScenarioError(
+            f"{name} is a program of its own, whose log and members the kit doesn't manage. Use "
+            f"state({name!r}) to see its status."
+        )
 
     # --- clients ---
 

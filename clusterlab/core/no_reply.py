@@ -53,7 +53,8 @@ def _obstacles(engine: Engine, client: NodeId) -> str:
     if not symptoms:
         return GENERAL_ADVICE
     facts = ", and ".join(symptom.fact for symptom in symptoms)
-    return f"No server has crashed or is cut off, but {facts}. {symptoms[-1].advice}".rstrip()
+    advice = "".join(f" {symptom.advice}" for symptom in symptoms if symptom.advice)
+    return f"No server has crashed or is cut off, but {facts}.{advice}"
 
 
 def _current_links(engine: Engine) -> Switch:

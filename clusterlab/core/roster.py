@@ -88,18 +88,27 @@ def has_node(roster: Roster, node: Node, *, is_server: bool) -> bool:
 
 
 def _is_same_node(first: Node, second: Node) -> bool:
-    """Whether two nodes have the same class name and configuration.
+    """Whether two nodes have the same class and configuration.
 
-    Classes are compared by name because rerunning a notebook cell redefines them.
+    Rerunning a notebook cell redefines its classes and functions. So classes are compared by name,
+    and functions by their code and the values that they have captured.
     """
 
-    def settings(node: Node) -> dict[str, Any]:
-        configuration = node.configuration().items()
-        return {name: getattr(value, "__code__", value) for name, value in configuration}
+    def code_or_value(value: Any) -> Any:
+        return getattr(value, "__code__", value)
 
-    return type(first).__qualname__ == type(second).__qualname__ and settings(first) == settings(
-        second
-    )
+    def captured(value: Any) -> list[Any]:
+        cells = getattr(value, "__closure__", None) or ()
+        return [*(cell.cell_contents for cell in cells), getattr(value, "__defaults__", None)]
+
+    def settings(node: Node) -> dict[str, Any]:
+        return {
+            name: [code_or_value(part) for part in (value, *captured(value))]
+            for name, value in node.configuration().items()
+        }
+
+    is_same_class = type(first).__qualname__ == type(second).__qualname__
+    return is_same_class and settings(first) == settings(second)
 
 
 def check_fault_against(roster: Roster, fault: Fault) -> None:

@@ -94,6 +94,8 @@ class ProgramEngine(RealTimeEngine):
     @override
     def stop(self) -> None:
         if not self.is_stopped:
+            if self.loop.nodes is not None:  # the start may have failed
+                self.stopped_at_ms = self.now_ms
             self.is_stopped = True
             self._finalizer()
             self.on_stop()
@@ -130,7 +132,7 @@ class ProgramEngine(RealTimeEngine):
     @property
     @override
     def now_ms(self) -> float:
-        return self.nodes.router.now_ms
+        return self.stopped_at_ms if self.is_stopped else self.nodes.router.now_ms
 
     @override
     def health(self, node: NodeId) -> faults.Health:

@@ -114,6 +114,7 @@ class ServerEngine(RealTimeEngine):
     @override
     def stop(self) -> None:
         if not self.is_stopped:
+            self.stopped_at_ms = self.now_ms
             self.is_stopped = True
             self._finalizer()
             self.on_stop()
@@ -123,7 +124,7 @@ class ServerEngine(RealTimeEngine):
     @property
     @override
     def now_ms(self) -> float:
-        return (time.monotonic() - self._start_s) * 1000
+        return self.stopped_at_ms if self.is_stopped else (time.monotonic() - self._start_s) * 1000
 
     @override
     def initial_nodes(self) -> tuple[Node, ...]:

@@ -70,8 +70,11 @@ class Channel:
         self.target = target
         self.last_due_ms = 0.0
         """The arrival time of the last message sent on this link."""
-        self.delay_range: Range | None = None
-        """The cached delay range of a fault-free link (see `Switch.healthy_delays`), or None."""
+        self.healthy_delays: Range | None = None
+        """The link's entry of `Switch.healthy_delays`, so a message can take the fast path.
+
+        It is None if the link has a fault, or hasn't been used since the last fault.
+        """
 
 
 class Host:

@@ -36,11 +36,11 @@ class Links:
             for src, dst in links_between(fault.src, fault.dst):
                 host = self._hosts.get(src)
                 if host is not None and dst in host.channels:
-                    host.channels[dst].delay_range = None
+                    host.channels[dst].healthy_delays = None
         elif isinstance(fault, faults.LinkFault | faults.Heal):
             for host in self._hosts.values():
                 for channel in host.channels.values():
-                    channel.delay_range = None
+                    channel.healthy_delays = None
 
     def drop_reason(self, host: Host, channel: Channel) -> str | None:
         """Return why a message on `channel` would be dropped now, or None if it would arrive."""
@@ -49,7 +49,7 @@ class Links:
         if channel.src == WORLD:
             return None
         reason = self.switch.block_reason(channel.src, host.id)
-        channel.delay_range = self.switch.healthy_delays.get((channel.src, host.id))
+        channel.healthy_delays = self.switch.healthy_delays.get((channel.src, host.id))
         return reason
 
 

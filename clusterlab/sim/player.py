@@ -10,7 +10,7 @@ Virtual time moves in one of three ways, which all give the same events:
 """
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from typing import Any, override
@@ -38,11 +38,14 @@ The trace keeps every event, so a forgotten notebook would otherwise use up all 
 
 @dataclass
 class _Goal:
-    """What a call waits for. Once the condition has been true, the goal stays met."""
+    """What a call waits for: a condition, with a deadline."""
 
     condition: Callable[[], bool]
     end_ms: float
     is_met: bool = False
+    """Whether the condition has been true, even if it no longer is."""
+    is_settled: bool = False
+    """Whether playback has met the goal or reached the deadline, so that the wait is over."""
 
 
 class Player(Control[SimEngine]):
@@ -58,7 +61,7 @@ class Player(Control[SimEngine]):
         self._pacer: SimulationPacer | None = None
         self._is_stopped = False
         self._idle_events_max = math.inf
-        self._used_at_count = 0
+        self._events_at_last_use = 0
         """The length of the trace when playback last started or was waited for."""
         self._is_in_condition = False
         """Whether the thread that has the lock is checking a condition, which may itself wait."""
@@ -75,7 +78,7 @@ class Player(Control[SimEngine]):
     @override
     def go_back(self, place: Place) -> None:
         super().go_back(place)
-        self._used_at_count = len(self._engine.trace)
+        self._events_at_last_use = len(self._engine.trace)
         if self._pacer is not None and self._pacer.failed:  # the error is now in the future
             self.start_pacer(self._pacer.speed)
 
@@ -86,7 +89,8 @@ class Player(Control[SimEngine]):
 
     @override
     def stop(self) -> None:
-        with nullcontext() if self._pacer is None else self.lock:  # not in the middle of a tick
+        # Let playback finish its tick. Don't wait for a `run` at full speed, which may be long.
+        with nullcontext() if self._pacer is None else self.lock:
             self._is_stopped = True  # first, or a waiter would go on without playback
             self.halt()
         self._run_stop_callbacks()
@@ -95,14 +99,14 @@ class Player(Control[SimEngine]):
 
     @override
     def run_to(self, until_ms: float) -> None:
+        goal = _Goal(lambda: False, until_ms)
         with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
-            if self._wait_for_playback(_Goal(lambda: False, until_ms), wait):
-                return
-        if self.slow_motion is not None:
-            for stop_ms in self.slow_motion.stops(self.now_ms, until_ms):
+            self._follow_playback(goal, wait)
+        if goal.is_settled:
+            return
+        if self.slow_motion is not None or until_ms - self.now_ms < PROGRESS_MS_MIN:
+            for stop_ms in self._stops(until_ms):
                 self.advance_to(stop_ms)
-        elif until_ms - self.now_ms < PROGRESS_MS_MIN:
-            self.advance_to(until_ms)
         else:
             with self.lock, no_garbage_collection():
                 for stop_ms in with_progress(self.now_ms, until_ms):
@@ -116,9 +120,10 @@ class Player(Control[SimEngine]):
     def run_until(
         self, condition: Callable[..., object], limit_ms: float, what: str, *, fail_fast: bool
     ) -> None:
-        is_true = bind(condition, self.cluster())
+        goal = _Goal(bind(condition, self.cluster()), self.now_ms + limit_ms)
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
-            if not self._wait_until(is_true, limit_ms, wait):
+            self._pursue(goal, wait)
+            if not goal.is_met:
                 is_at_rest = not self._engine.world.pending()
                 detail = ", and no messages or timers are pending" if is_at_rest else ""
                 raise wait.timeout_error(limit_ms, detail)
@@ -127,25 +132,15 @@ class Player(Control[SimEngine]):
     def _result_of(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         with waiting_for(self, node, limit_ms) as wait:
             call = self.change(lambda engine: engine.submit(node, operation))
-            self._wait_until(lambda: call.result is not None, limit_ms, wait)
+            self._pursue(_Goal(lambda: call.result is not None, self.now_ms + limit_ms), wait)
             return call.result
 
-    def _wait_until(self, condition: Callable[[], bool], limit_ms: float, wait: Wait) -> bool:
-        """Run until `condition()` is true, and return whether that happened within `limit_ms`."""
-        goal = _Goal(condition, self.now_ms + limit_ms)
-        if self._wait_for_playback(goal, wait):
-            return goal.is_met
-        self.check_running()
-        if self._check(goal):
-            return True
-        slow_motion = self.slow_motion
-        for stop_ms in (
-            slow_motion.stops(self.now_ms, goal.end_ms) if slow_motion else [goal.end_ms]
-        ):
-            with self.lock, no_garbage_collection():
-                if self._engine.step_until(condition, stop_ms, goal.end_ms):
-                    return True
-        return self._check(goal)  # the condition may depend on the time
+    def _pursue(self, goal: _Goal, wait: Wait) -> None:
+        """Return when a goal is met or its deadline has come, whoever moves the time."""
+        self._follow_playback(goal, wait)
+        if not goal.is_settled:
+            self.check_running()
+            goal.is_met = self._check(goal) or self._step_toward(goal)
 
     def _check(self, goal: _Goal) -> bool:
         """Evaluate a goal's condition between two steps, unless it has been met already."""
@@ -157,48 +152,62 @@ class Player(Control[SimEngine]):
                 self._is_in_condition = was_in_condition
             return goal.is_met
 
-    def _wait_for_playback(self, goal: _Goal, wait: Wait) -> bool:
-        """Wait until playback has met a goal or reached its deadline.
+    # --- At full speed and in slow motion, the waiting call moves the time ---
 
-        Return False if there is no playback, or if it ends first. The caller then moves the time.
-        """
+    def _step_toward(self, goal: _Goal) -> bool:
+        """Take steps until a goal's condition is true, and return whether that was in time."""
+        for stop_ms in self._stops(goal.end_ms):
+            with self.lock, no_garbage_collection():
+                if self._engine.step_until(goal.condition, stop_ms, goal.end_ms):
+                    return True
+        return self._check(goal)  # the condition may depend on the time
+
+    def _stops(self, end_ms: float) -> Iterable[float]:
+        """The times to move to, one after another. Slow motion sleeps between them."""
+        return self.slow_motion.stops(self.now_ms, end_ms) if self.slow_motion else [end_ms]
+
+    # --- During playback, the call only waits ---
+
+    def _follow_playback(self, goal: _Goal, wait: Wait) -> None:
+        """Wait until playback has settled a goal, or until there is no more playback."""
         ended = None
-        while (pacer := self._pacer_to_wait_for()) is not None and pacer is not ended:
-            if self._wait_for_pacer(pacer, goal, wait):
-                return True
+        while (pacer := self._pacer_to_follow()) is not None and pacer is not ended:
+            self._follow(pacer, goal, wait)
+            if goal.is_settled:
+                return
             ended = pacer  # a change of speed has replaced it, or playback has been halted
-        return False
 
-    def _pacer_to_wait_for(self) -> SimulationPacer | None:
+    def _pacer_to_follow(self) -> SimulationPacer | None:
         """Return the pacer, except to a condition that waits, since that one holds up playback."""
         with self.lock:
             return None if self._is_in_condition else self._pacer
 
-    def _wait_for_pacer(self, pacer: SimulationPacer, goal: _Goal, wait: Wait) -> bool:
-        """Like `_wait_for_playback`, for one pacer. A node's error ends playback, and is raised."""
+    def _follow(self, pacer: SimulationPacer, goal: _Goal, wait: Wait) -> None:
+        """Like `_follow_playback`, for one pacer. A node's error ends playback, and is raised."""
 
-        def is_over() -> bool:
+        def is_settled() -> bool:
             with self.lock:
                 return self._check(goal) or self.now_ms >= goal.end_ms
 
-        def needs_no_time() -> bool:
+        def may_clock_stop() -> bool:
+            """The pacer's thread asks this after each step, if the clock moves only on demand."""
             with suppress(Exception):  # the caller's own thread gets the same error
                 return self._check(goal)
             return True
 
         def poll() -> None:
-            self._used_at_count = len(self._engine.trace)
+            self._events_at_last_use = len(self._engine.trace)
             wait.poll()
 
         try:
-            with self.demand.waiting(goal.end_ms, needs_no_time):
-                return pacer.wait(is_over, poll)
+            with self.demand.waiting(goal.end_ms, may_clock_stop):
+                goal.is_settled = pacer.wait(is_settled, poll)
         except Exception:
             if self._pacer is pacer and pacer.failed:
                 self.halt()
             raise
 
-    # --- Playback ---
+    # --- Starting and ending playback ---
 
     @property
     @override
@@ -210,7 +219,7 @@ class Player(Control[SimEngine]):
         self.check_running()
         with self.lock:  # a cell and a click may both be here
             self.halt()
-            self._used_at_count = len(self._engine.trace)
+            self._events_at_last_use = len(self._engine.trace)
             self._pacer = SimulationPacer(self, speed)
 
     def halt(self) -> None:
@@ -228,5 +237,5 @@ class Player(Control[SimEngine]):
         """Whether playback is paused until somebody uses the cluster again."""
         engine = self._engine
         last_input = engine.journal[-1].events_after if engine.journal else 0
-        unused = len(engine.trace) - max(self._used_at_count, last_input)
+        unused = len(engine.trace) - max(self._events_at_last_use, last_input)
         return self._pacer is not None and unused >= self._idle_events_max

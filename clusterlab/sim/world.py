@@ -18,15 +18,15 @@ This is how a message gets from `send` to its handler:
    receiver is paused, the entry waits on its host.
 4. `_run_step` passes the message to `handle_event`, which calls the receiver's handler.
 
-That is the fast path, for a link whose `Channel` has cached that it has no faults. On any other
-link, `_send` asks the network's `Switch` what becomes of the message, and `arrive` checks again
-whether the link and the receiver are up.
+That is the fast path, for a link whose `Channel` has `healthy_delays`, which means that it is known
+to have no fault. On any other link, `_send` asks the network's `Switch` what becomes of the
+message, and `arrive` checks again whether the link and the receiver are up.
 """
 
 from collections.abc import Callable, Iterable, Mapping
 from heapq import heappop, heappush
 from random import Random
-from typing import Any, ClassVar, Literal, NoReturn, Self, cast
+from typing import Any, ClassVar, NoReturn, Self, cast
 
 from clusterlab.core import faults, roster
 from clusterlab.core.delays import draw_ms
@@ -139,9 +139,10 @@ class World:
             trace = self.trace.copy_of_first(len(self.trace), self.servers, self.clients)
         new, random = object.__new__(type(self)), Random(0)
         random.setstate(self.random.getstate())
-        copies: Copies = {
-            id(old): (old, copy)
-            for old, copy in ((self, new), (self.random, random), (self.trace, trace))
+        copies: Copies = {  # whatever refers to one of these three gets its copy
+            id(self): (self, new),
+            id(self.random): (self.random, random),
+            id(self.trace): (self.trace, trace),
         }
         copy_hosts(self.hosts.values(), copies)
         for name, value in vars(self).items():
@@ -267,20 +268,18 @@ class World:
 
     def arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
         """Deliver a message that has reached its host, unless the host or the link is down."""
-        if not host.alive or channel.delay_range is None:
-            reason = self.links.drop_reason(host, channel)
-            if reason is not None:
-                if channel.src == WORLD:
-                    host.calls.clear()
-                else:
-                    self._log_drop(host.id, channel.src, msg, reason, cause)
-                    for observer in self.observers:
-                        observer.after_loss()
-                return
-        if self.is_recording:
+        may_be_down = not host.alive or channel.healthy_delays is None
+        reason = self.links.drop_reason(host, channel) if may_be_down else None
+        if reason is None and self.is_recording:
             self._deliver(host, channel.src, msg, cause)
-        else:
+        elif reason is None:
             self._run_step(host, channel.src, msg, None)
+        elif channel.src == WORLD:
+            host.calls.clear()  # the node has crashed, so these operations will get no result
+        else:
+            self._log_drop(host.id, channel.src, msg, reason, cause)
+            for observer in self.observers:
+                observer.after_loss()
 
     def force_deliver(
         self, src: NodeId, dst: NodeId, msg: Message, cause: int | None = None
@@ -355,8 +354,8 @@ class World:
                 self.now_ms = due_ms
             if host.paused:
                 host.missed.append(entry)
-            elif channel is not None and (channel.delay_range is None or not host.alive):
-                self.arrive(host, channel, m, cause)
+            elif channel is not None and (channel.healthy_delays is None or not host.alive):
+                self.arrive(host, channel, m, cause)  # which may drop the message
             else:
                 seq = None
                 if records is not None:
@@ -403,8 +402,8 @@ class World:
             if kind is Send:
                 _, dst, msg = effect
                 channel = host.channels.get(dst)
-                if channel is not None and channel.delay_range is not None:
-                    low_ms, spread_ms = channel.delay_range
+                if channel is not None and channel.healthy_delays is not None:
+                    low_ms, spread_ms = channel.healthy_delays
                     delay_ms = low_ms + self.random.random() * spread_ms
                     self._schedule(channel.target, channel, msg, delay_ms)
                 elif dst == WORLD:
@@ -413,9 +412,9 @@ class World:
                     self._send(host, dst, msg, cause)
             elif kind is SetTimer:
                 _, timer, delay = effect
-                after_ms = draw_ms(delay, self.random.random)
-                delay_ms = after_ms / host.clock.rate
-                host.timers[timer] = self._schedule(host, None, timer, delay_ms, after_ms)
+                local_ms = draw_ms(delay, self.random.random)
+                delay_ms = local_ms / host.clock.rate
+                host.timers[timer] = self._schedule(host, None, timer, delay_ms, local_ms)
             else:
                 self._perform(host, effect, cause)
         if crash_after is not None:
@@ -471,35 +470,35 @@ class World:
         if dst not in self.hosts:
             self._fail(host, unknown_receiver(host.node, msg, dst, self.hosts), cause)
         channel = self.links.channel(host.id, dst)
-        channel.delay_range = self.links.switch.healthy_delays.get((host.id, dst))
-        if channel.delay_range is not None:
-            low_ms, spread_ms = channel.delay_range
+        channel.healthy_delays = self.links.switch.healthy_delays.get((host.id, dst))
+        if channel.healthy_delays is not None:
+            low_ms, spread_ms = channel.healthy_delays
             self._schedule(channel.target, channel, msg, low_ms + self.random.random() * spread_ms)
             return
-        copies = self.links.switch.transmit(host.id, dst, self.random.random)
-        if isinstance(copies, str):
-            data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
-            seq = self._log(host.id, "send", data, cause) if self.is_recording else None
-            self._log_drop(dst, host.id, msg, copies, seq)
-            return
-        kind: Literal["send", "duplicate"] = "send"
-        for copy in copies:
-            cause = self._transmit(channel, msg, copy, kind, cause)
-            kind = "duplicate"  # further copies have the send as their cause
+        match self.links.switch.transmit(host.id, dst, self.random.random):
+            case str(reason):
+                data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
+                sent = self._log(host.id, "send", data, cause) if self.is_recording else None
+                self._log_drop(dst, host.id, msg, reason, sent)
+            case [original, *duplicates]:
+                sent = self._send_original(channel, msg, original, cause)
+                for duplicate in duplicates:
+                    self._send_copy(channel, msg, duplicate, "duplicate", sent)
 
-    def _transmit(
-        self,
-        channel: Channel,
-        msg: Message,
-        copy: MessageCopy,
-        kind: EventKind,
-        cause: int | None,
+    def _send_original(
+        self, channel: Channel, msg: Message, copy: MessageCopy, cause: int | None
     ) -> int | None:
-        """Schedule one copy of a message on a possibly faulty link, and return its event."""
-        if kind == "send" and not copy.reordered:
-            seq = len(self.trace) if self.is_recording else None
-            self._schedule(channel.target, channel, msg, copy.delay_ms)
-            return seq
+        """Schedule a message that a faulty link lets through, and return its event."""
+        if copy.reordered:
+            return self._send_copy(channel, msg, copy, "send", cause)
+        seq = len(self.trace) if self.is_recording else None
+        self._schedule(channel.target, channel, msg, copy.delay_ms)
+        return seq
+
+    def _send_copy(
+        self, channel: Channel, msg: Message, copy: MessageCopy, kind: EventKind, cause: int | None
+    ) -> int | None:
+        """Schedule a duplicate or a message that may be overtaken, and return its event."""
         due_ms = self.now_ms + copy.delay_ms
         if not copy.reordered:
             channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
@@ -512,9 +511,13 @@ class World:
         return seq
 
     def _schedule(
-        self, host: Host, channel: Channel | None, m: Message, ms: float, after_ms: float = 0.0
+        self, host: Host, channel: Channel | None, m: Message, ms: float, local_ms: float = 0.0
     ) -> int:
-        """Queue and record a message or timer that is due in `ms`. Return its entry's number."""
+        """Queue and record a message or timer that is due in `ms`. Return its entry's number.
+
+        A timer has no `channel`, and `local_ms` is its delay by the node's own clock, which may
+        run fast or slow.
+        """
         due_ms = self.now_ms + ms
         if channel is not None:
             # Links are FIFO, so a message never arrives before an earlier one.
@@ -526,10 +529,10 @@ class World:
         entry: Entry
         if self.is_recording:
             records = self.trace.records
-            entry = (due_ms, number, host, channel, m, len(records), after_ms)
+            entry = (due_ms, number, host, channel, m, len(records), local_ms)
             records.append(entry)
         else:
-            entry = (due_ms, number, host, channel, m, None, after_ms)
+            entry = (due_ms, number, host, channel, m, None, local_ms)
         heappush(queue.heap, entry)
         if self.observers and channel is not None:
             for observer in self.observers:
@@ -604,7 +607,7 @@ class World:
                 host.set_clock(fault.clock(self.now_ms))
 
     def _crash(self, host: Host) -> None:
-        host.crash(self.queue.count_submitted(host) if host.calls else 0)
+        host.crash(queued_calls=self.queue.count_submitted(host) if host.calls else 0)
         for _, _, _, channel, msg, cause, _ in host.missed:
             if channel is not None and channel.src != WORLD:  # it had waited at the paused node
                 self._log_drop(host.id, channel.src, msg, "dead", cause)

@@ -246,7 +246,7 @@ def test_faults_reach_a_node_whose_process_has_not_been_seen_to_exit(cluster, mo
 @pytest.mark.long
 @pytest.mark.usefixtures("no_look_ahead_limit")
 def test_a_forecast_knows_the_messages_in_flight(cluster, monkeypatch):
-    monkeypatch.setattr(cluster, "look_ahead", look_ahead)
+    monkeypatch.setattr(control_of(cluster), "look_ahead", look_ahead)
     monkeypatch.setattr(waiting, "LOOK_AHEAD_S", (0.0, 0.0))
     for node in ("n2", "n3"):
         cluster.link("n1", node, delay_ms=(300, 300))

@@ -134,7 +134,10 @@ def test_stopping_kills_paused_nodes_and_their_detached_children():
         cluster.run_until(lambda c: len(c.state("n0")["log"]) == 2, SLOW_MS)
         pids = [int(line.split()[-1]) for line in cluster.state("n0")["log"]]
         cluster.pause("n0")
+        before_ms = cluster.now_ms
+    stopped_at_ms = cluster.now_ms
     assert not any(map(is_running, pids))
+    assert cluster.now_ms == stopped_at_ms >= before_ms
 
 
 def test_a_lost_broadcast_is_traced_to_the_message_that_was_dropped(monkeypatch):

@@ -19,6 +19,17 @@ def test_a_cell_that_adds_a_client_can_be_run_again():
         cluster.add_client(Client("c1", servers=("n1",), workload=lambda _: Get("x")))
 
 
+def test_clients_differ_if_their_workloads_have_captured_different_values():
+    def reader_of(key):
+        return Client("c1", servers=("n1",), workload=lambda _: Get(key))
+
+    cluster = Cluster(Raft.group(1), engine="sim")
+    cluster.add_client(reader_of("x"))
+    cluster.add_client(reader_of("x"))
+    with pytest.raises(ScenarioError, match="ID c1 already exists"):
+        cluster.add_client(reader_of("y"))
+
+
 class Shell:
     """A fake notebook kernel, with the parts that the guide uses."""
 

@@ -152,6 +152,9 @@ def test_unsupported_requests_give_clear_errors(etcd: EtcdCluster) -> None:
         etcd.skew("n1", 1000)
     with pytest.raises(ScenarioError, match="Use start_client"):
         etcd.add_client(Raft("c9", members=("c9",)))
+    for call in (etcd.log, etcd.add_server, etcd.remove_server):
+        with pytest.raises(ScenarioError, match="n1 is a program of its own"):
+            call("n1")
 
 
 def test_a_protocol_client_runs_its_workload_against_etcd(etcd: EtcdCluster) -> None:

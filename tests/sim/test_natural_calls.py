@@ -223,8 +223,8 @@ def test_a_timeout_names_a_partition_between_the_servers():
 
 def test_a_timeout_without_a_fault_points_to_the_elections():
     nodes = Raft.group(3, election_timeout_ms=(10, 20))
-    cluster = Cluster(nodes, engine="sim", network=Network(delay_ms=50))
-    with pytest.raises(OperationUnknown, match=r"no leader while election \d+ is in progress"):
+    cluster = Cluster(nodes, engine="sim", network=Network(delay_ms=50, loss=0.05))
+    with pytest.raises(OperationUnknown, match=r"while election \d+ is in .* 5% .* Check that the"):
         cluster.invoke("c1", Put("x", 1), limit_ms=500)
 
 
