@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from inspect import getattr_static
 from typing import Any, Literal, Self, cast
 
-from clusterlab.core import faults, reconfiguration, rewinding, roster
+from clusterlab.core import faults, reconfiguration, rewinding
 from clusterlab.core.arguments import example
 from clusterlab.core.control import Control
 from clusterlab.core.delays import Delay
