@@ -90,28 +90,30 @@ class _Search(NodeReplay):
             del self.candidates[1:]
 
     @override
-    def _rerun(self, begin: AnyEvent, event: Event, recorded: list[AnyEvent]) -> Attempt:
+    def _rerun(self, begin: AnyEvent, node_input: Event, recorded: list[AnyEvent]) -> Attempt:
         self.combinations_tried = 0
         if len(self.candidates) == 1:
             env = self._env(begin, ())
-            attempt = self._attempt_in_place(event, env, recorded)
+            attempt = self._attempt_in_place(node_input, env, recorded)
             if attempt is not None and not env.options:
                 return attempt
             if attempt is not None:
                 self.node = self.in_place.undo(self.node)
         self.candidates[0] = self.candidates[0]._replace(node=self.node)
-        return self._try_all_choices(begin, event, recorded)
+        return self._try_all_choices(begin, node_input, recorded)
 
-    def _try_all_choices(self, begin: AnyEvent, event: Event, recorded: list[AnyEvent]) -> Attempt:
+    def _try_all_choices(
+        self, begin: AnyEvent, node_input: Event, recorded: list[AnyEvent]
+    ) -> Attempt:
         """Keep the candidates that match a step. Return the first match, or the best mismatch."""
         matches: list[_Candidate] = []
         best: Attempt | None = None
         for candidate in self.candidates:
-            run = partial(self._attempt, candidate.node, event, recorded)
+            run = partial(self._attempt, candidate.node, node_input, recorded)
             attempts = each_choice_sequence(partial(self._env, begin), run)
             for choices, attempt in islice(attempts, SCRIPTS_MAX):
                 self.combinations_tried += bool(choices)
-                if attempt.matches:
+                if attempt.is_match:
                     matches.append(candidate.after_step(attempt.node, begin.seq, choices))
                 if best is None or _is_better(attempt, best):
                     best = attempt
@@ -145,4 +147,4 @@ class _Search(NodeReplay):
 
 
 def _is_better(attempt: Attempt, best: Attempt) -> bool:
-    return not best.matches and (attempt.matches or attempt.matched > best.matched)
+    return not best.is_match and (attempt.is_match or attempt.matched_count > best.matched_count)
