@@ -2,6 +2,7 @@
 
 import json
 import re
+import warnings
 from contextlib import suppress
 from itertools import combinations_with_replacement, product
 from random import Random
@@ -303,6 +304,14 @@ def test_a_table_s_row_numbers_are_never_ballots(join, start, header):
 )
 def test_rows_that_only_resemble_numbered_ones_are_read(protocol, rows, cells):
     assert [*map(" ".join, read_position(protocol, rows).cells())] == cells
+
+
+@pytest.mark.parametrize("text", ["1in 2", r'["S1: 1 \d", "S2: 1"]'])
+def test_text_that_resembles_python_causes_no_warning(text):
+    # Tests turn warnings into errors, and the board would catch this one as a SyntaxError.
+    with warnings.catch_warnings(record=True, action="always") as shown, suppress(ScenarioError):
+        read_position("raft", [text])
+    assert not shown
 
 
 def test_a_server_that_is_down_neither_votes_nor_wins():

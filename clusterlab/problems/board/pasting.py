@@ -6,6 +6,7 @@ This module knows formats, such as Markdown and CSV. `grammar.py` reads what the
 import ast
 import re
 import textwrap
+import warnings
 from collections.abc import Iterable, Mapping, Sequence
 
 from clusterlab.core.errors import ScenarioError
@@ -102,7 +103,9 @@ def _split_code(text: str) -> list[str] | None:
         lines = literal["items"].splitlines()
         return [_NAME_IN_COMMENT.sub(r"\g<name>: \g<state>", line) for line in lines]
     try:
-        value = ast.literal_eval(re.sub(r"\bnull\b", "None", code))
+        # Most positions aren't Python, and the parser would warn about some, such as `1in 2`.
+        with warnings.catch_warnings(action="ignore", category=SyntaxWarning):
+            value = ast.literal_eval(re.sub(r"\bnull\b", "None", code))
         return _split(value) if _is_collection_of_rows(value) else None
     except SyntaxError, ValueError, TypeError, RecursionError, MemoryError:
         return None
