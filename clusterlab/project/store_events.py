@@ -1,11 +1,23 @@
 """Splits the steps of a run into what the store did, and leaves out what its log did.
 
-A step consists of the log's calls to the store, which `store_calls.py` records, and of the rest.
-The store's fields are the ones that `apply` changes, whatever their names are.
+A server has two layers. Its **log** is the consensus algorithm, such as Raft, which puts commands
+in order. Its **store** is the service on top, such as a key-value store, which applies them. A
+store **reflects** the entries that it has applied, and those that its snapshot includes.
+
+A step consists of the calls between the two, which `store_calls.py` records, and of the rest.
+Suppose that a leader learns in one step that entry 7, `Put("x", 1)`, is committed:
+
+| event | `index` | `changes` | `sends` |
+|---|---|---|---|
+| `Apply` | 7 | x becomes 1 | the reply to the client |
+| `RestOfStep` | 7, the last entry that the store now reflects | none | none |
+
+The new commit index and the messages to the followers are the log's work, so neither event has
+them. The store's fields are the ones that `apply` changes, whatever their names are.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple
 
@@ -17,6 +29,9 @@ from clusterlab.project.store_values import Change, compare
 from clusterlab.project.systems import CLIENTS
 from clusterlab.replay.replicas import fields_determining, replica_of
 from clusterlab.replay.steps import RecordedStep, changed_fields
+
+type Groups = Mapping[NodeId, Hashable]
+"""The replication group of each server."""
 
 
 @dataclass(eq=False, kw_only=True)
@@ -33,9 +48,11 @@ class StoreEvent:
     sends: list[Sent] = field(default_factory=list)
     """The messages to clients and to other groups."""
     changes: list[Change] = field(default_factory=list)
-    raises: bool = False
-    loads: bool = False
-    """Whether the store is replaced, after a restart or by a snapshot."""
+    """The changes to the store's fields."""
+    has_raised: bool = False
+    """Whether an exception ended the event."""
+    has_loaded_state: bool = False
+    """Whether the store was replaced, after a restart or by a snapshot."""
 
     @property
     def group(self) -> Hashable:
@@ -108,24 +125,15 @@ class StoreHistory:
         groups: The group of each server, even if it takes no step.
         events: The events of all steps, in order.
         fields: The names of the store's fields.
-        first: For each group and index, the first call of `apply`.
+        first_applies: For each group and index, the first call of `apply`.
     """
 
     def __init__(self, steps: Sequence[RecordedStep]) -> None:
         self.steps = steps
         self.groups = _groups_of(steps)
-        self._recorder = CallRecorder()
-        self._last_applied: dict[NodeId, int] = defaultdict(int)
-        events = [event for step in steps if step.input is not None for event in self._split(step)]
-        self.fields = _store_fields(events)
-        # What `propose` does is the log's work.
-        self.events = [event for event in events if not isinstance(event, Propose)]
-        self._rests = {event.step: event for event in events if isinstance(event, RestOfStep)}
-        self.first: dict[tuple[Hashable, int], Apply] = {}
-        for event in events:
-            if isinstance(event, Apply):
-                self.first.setdefault((event.group, event.index), event)
-        self._find_changes()
+        self.events, self.fields = _StepSplitter(self.groups).split_run(steps)
+        self.first_applies = _first_applies(self.events)
+        self._rests = {event.step: event for event in self.events if isinstance(event, RestOfStep)}
 
     def rest_of(self, step: RecordedStep) -> RestOfStep:
         """Return what a step did outside the calls from the log."""
@@ -137,17 +145,16 @@ class StoreHistory:
 
     def is_external(self, node: NodeId, other: NodeId) -> bool:
         """Whether two nodes are in different groups. Each client is a group of its own."""
-        has_client = not {node, other}.isdisjoint({*CLIENTS, WORLD})
-        return has_client or self.groups.get(node) != self.groups.get(other)
+        return _is_external(self.groups, node, other)
 
-    def is_news(self, event: StoreEvent) -> bool:
+    def has_new_effect(self, event: StoreEvent) -> bool:
         """Whether a server's store does more than repeat what another one of its group has done."""
         match event:
             case Apply():
-                first = self.first[event.group, event.index]
+                first = self.first_applies[event.group, event.index]
                 return event is first or bool(event.sends and not first.sends)
             case RestOfStep() if event.step.node in self.groups:
-                return bool(event.changes or event.sends or event.loads)
+                return bool(event.changes or event.sends or event.has_loaded_state)
         return False
 
     def divergence(self) -> Divergence | None:
@@ -155,9 +162,9 @@ class StoreHistory:
         replicated = self._replicated_fields()
         for event in self.events:
             match event:
-                case Apply(raises=False):
+                case Apply(has_raised=False):
                     names = replicated
-                case RestOfStep(loads=True):
+                case RestOfStep(has_loaded_state=True):
                     # The disk may be ahead of the entries that a restarted server has applied.
                     durable = event.after.saved()
                     names = [name for name in replicated if name not in durable]
@@ -170,27 +177,49 @@ class StoreHistory:
 
     def _replicated_fields(self) -> list[str]:
         """Leave out the fields that a handler changes too, such as a list of waiting clients."""
-        handlers = (rest for rest in self._rests.values() if not rest.loads)
+        handlers = (rest for rest in self._rests.values() if not rest.has_loaded_state)
         local = {change.field for event in handlers for change in event.changes}
         return [name for name in self.fields if name not in local]
 
     def _original_of(self, event: StoreEvent) -> Apply | None:
         """Return the first call of `apply` for the last command that an event's store reflects."""
         for index in range(event.index, 0, -1):  # an entry without a command isn't applied
-            if (event.group, index) in self.first:
-                return self.first[event.group, index]
+            if (event.group, index) in self.first_applies:
+                return self.first_applies[event.group, index]
         return None
 
-    # --- Splitting a step ---
 
-    def _split(self, step: RecordedStep) -> list[StoreEvent]:
-        """Return the calls of a step, followed by its rest. Steps must be split in order."""
+class _StepSplitter:
+    """Splits the steps of one run into events, while it follows what each server has applied."""
+
+    def __init__(self, groups: Groups) -> None:
+        self._groups = groups
+        self._recorder = CallRecorder()
+        self._last_applied: dict[NodeId, int] = defaultdict(int)
+
+    def split_run(self, steps: Sequence[RecordedStep]) -> tuple[list[StoreEvent], list[str]]:
+        """Return the events of all steps, and the names of the store's fields.
+
+        This takes two passes. An event's `changes` cover only the store's fields, and those aren't
+        known until every call of `apply` has been seen.
+        """
+        split_steps = [self._split(step) for step in steps if step.input is not None]
+        events = [event for calls, rest in split_steps for event in (*calls, rest)]
+        fields = _store_fields(events)
+        for calls, rest in split_steps:
+            if rest.step.node in self._groups:
+                _fill_in_changes(calls, rest, fields)
+        # What `propose` does is the log's work.
+        return [event for event in events if not isinstance(event, Propose)], fields
+
+    def _split(self, step: RecordedStep) -> tuple[list[StoreCall], RestOfStep]:
+        """Return the calls of a step, and its rest. Steps must be split in order."""
         if step.event.kind == "restart":
             self._last_applied[step.node] = 0
         sends = [
             (sent["dst"], sent["msg"])
             for sent in step.sends
-            if self.is_external(step.node, sent["dst"])
+            if _is_external(self._groups, step.node, sent["dst"])
         ]
         calls = self._call_events(step, sends)
         rest = RestOfStep(
@@ -199,14 +228,15 @@ class StoreHistory:
             after=step.after,
             index=self._last_reflected(step.after),
             sends=[sent for sent in sends if not any(sent in call.sends for call in calls)],
-            raises=step.has_output("error") and not any(call.raises for call in calls),
-            loads=_loads_state(step, calls),
+            has_raised=step.has_output("error") and not any(call.has_raised for call in calls),
+            has_loaded_state=_has_loaded_state(step, calls),
         )
-        return [*calls, rest]
+        return calls, rest
 
     def _call_events(self, step: RecordedStep, sends: list[Sent]) -> list[StoreCall]:
+        """Rerun a step to find its calls. `sends` has the messages that left the server's group."""
         has_work = step.changed or step.event.kind == "restart" or step.has_output("error")
-        if step.node not in self.groups or not has_work:
+        if step.node not in self._groups or not has_work:
             return []
         events: list[StoreCall] = []
         earlier_calls = Counter[str]()
@@ -225,8 +255,8 @@ class StoreHistory:
                 command=call.argument,
                 index=index,
                 sends=[sent for sent in call.sends if sent in sends],  # a crash may take some
-                raises=call.raises,
-                loads=call.method == RESTORE,
+                has_raised=call.raises,
+                has_loaded_state=call.method == RESTORE,
             )
             events.append(event)
             earlier_calls[call.method] += 1
@@ -238,20 +268,32 @@ class StoreHistory:
         snapshot_index = 0 if replica is None else replica.snapshot_index
         return max(self._last_applied[server.id], snapshot_index)
 
-    def _find_changes(self) -> None:
-        """Give each call its changes, and the rest of a step those between the calls."""
-        after_last_call: dict[RecordedStep, Node] = {}
-        for event in self.events:
-            step = event.step
-            if step.node not in self.groups:
-                continue
-            previous = after_last_call.get(step, step.before)
-            if isinstance(event, Apply | RestoreSnapshot):
-                self.rest_of(step).changes += _differences(previous, event.before, self.fields)
-                event.changes = _differences(event.before, event.after, self.fields)
-                after_last_call[step] = event.after
-            elif isinstance(event, RestOfStep) and not step.has_output("error"):
-                event.changes += _differences(previous, step.after, self.fields)
+
+def _fill_in_changes(calls: Sequence[StoreCall], rest: RestOfStep, fields: Sequence[str]) -> None:
+    """Give each call of a step its changes, and the rest of the step those around the calls."""
+    step = rest.step
+    previous = step.before
+    for call in calls:
+        if isinstance(call, Apply | RestoreSnapshot):
+            rest.changes += _differences(previous, call.before, fields)
+            call.changes = _differences(call.before, call.after, fields)
+            previous = call.after
+    if not step.has_output("error"):
+        rest.changes += _differences(previous, step.after, fields)
+
+
+def _first_applies(events: Iterable[StoreEvent]) -> dict[tuple[Hashable, int], Apply]:
+    """Return the first call of `apply` for each group and index."""
+    applies: dict[tuple[Hashable, int], Apply] = {}
+    for event in events:
+        if isinstance(event, Apply):
+            applies.setdefault((event.group, event.index), event)
+    return applies
+
+
+def _is_external(groups: Groups, node: NodeId, other: NodeId) -> bool:
+    has_client = not {node, other}.isdisjoint({*CLIENTS, WORLD})
+    return has_client or groups.get(node) != groups.get(other)
 
 
 def _groups_of(steps: Sequence[RecordedStep]) -> dict[NodeId, Hashable]:
@@ -262,7 +304,10 @@ def _groups_of(steps: Sequence[RecordedStep]) -> dict[NodeId, Hashable]:
         if replica is not None:
             groups[step.node] = replica.group
     for step in steps:
-        if groups.get(step.node) is not None:
+        is_sharded = groups.get(step.node) is not None
+        if is_sharded:
+            # The sharding handout gives a server the field `groups`, which lists the members of
+            # every group. The class is the student's, so it may lack that field.
             for group, members in getattr(step.after, "groups", {}).items():
                 groups |= dict.fromkeys(members, group)
     return groups
@@ -286,14 +331,15 @@ def _differences(old: Node, new: Node, names: Iterable[str]) -> list[Change]:
     return [change for name in names for change in compare(name, vars(old)[name], vars(new)[name])]
 
 
-def _loads_state(step: RecordedStep, calls: Sequence[StoreCall]) -> bool:
+def _has_loaded_state(step: RecordedStep, calls: Sequence[StoreCall]) -> bool:
     """Whether a server restarts, or skips entries with the help of another server's snapshot."""
     old, new = step.replicas
     if old is None or new is None:
         return False
     kinds = {type(call) for call in calls}
-    has_new_snapshot = new.snapshot_index not in (old.snapshot_index, *(old.log or ()))
-    is_skipping = has_new_snapshot and kinds.isdisjoint({Apply, TakeSnapshot})
+    known_indexes = {old.snapshot_index, *(old.log or ())}
+    is_snapshot_beyond_log = new.snapshot_index not in known_indexes
+    is_skipping = is_snapshot_beyond_log and kinds.isdisjoint({Apply, TakeSnapshot})
     return step.event.kind == "restart" or RestoreSnapshot in kinds or is_skipping
 
 
@@ -301,6 +347,10 @@ def _applied_index(call: Call, last_applied: int) -> int:
     """Find the log entry whose command is being applied, preferably after the previous one."""
     replica = replica_of(call.before)
     log = (replica.log if replica else None) or {}
-    indexes = [index for index in sorted(log) if equal(split_entry(log[index])[1], call.argument)]
+    indexes = []
+    for index in sorted(log):
+        _epoch, command = split_entry(log[index])
+        if equal(command, call.argument):
+            indexes.append(index)
     later = [index for index in indexes if index > last_applied]
     return min(later or indexes, default=last_applied + 1)

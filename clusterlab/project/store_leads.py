@@ -73,7 +73,7 @@ class Investigation:
         """Find the store's or the client's code that raised the final exception."""
         step = self.steps[-1]
         is_above_log = self.history.is_external(step.node, step.src or step.node)
-        raising = [e for e in self.history.events_of(step) if e.raises]
+        raising = [e for e in self.history.events_of(step) if e.has_raised]
         if raising and (is_above_log or isinstance(raising[-1], StoreCall)):
             return [(raising[-1], "This raises the exception.")]
         return []
@@ -170,7 +170,7 @@ class Investigation:
 
     def _is_applied(self, operation: Any, step: RecordedStep) -> bool:
         """Whether a command that contains an operation has been applied by the end of a step."""
-        applied = (e for e in self.history.first.values() if e.step.number <= step.number)
+        applied = (e for e in self.history.first_applies.values() if e.step.number <= step.number)
         return any(operation in contents(event.command) for event in applied)
 
     def changed_entry(self) -> list[Lead]:
@@ -180,7 +180,7 @@ class Investigation:
                 fact = (
                     f"This changes entry {index} of the log, which shares a value with the store."
                 )
-                source = self.history.first.get((event.group, index), event)
+                source = self.history.first_applies.get((event.group, index), event)
                 return [(event, fact), (source, "")]
         return []
 
@@ -198,7 +198,9 @@ class Investigation:
 
     def leads_in_log(self) -> list[Lead]:
         """Return the leads for a broken log, in the parts that stages 7 and 8 have added to it."""
-        snapshots = [e for e in self.history.events if e.loads and e.step.message is not None]
+        snapshots = [
+            e for e in self.history.events if e.has_loaded_state and e.step.message is not None
+        ]
         taken = [
             self.history.rest_of(e.step) for e in self.history.events if isinstance(e, TakeSnapshot)
         ]
@@ -221,7 +223,8 @@ class Investigation:
         taken = [e for e in self.history.events if (type(e), e.group, e.index) == snapshot]
         for maker in sorted(taken, key=lambda e: e.step.node != step.node)[:1] if restored else ():
             yield maker, ""
-        yield (self.history.rest_of(step) if self.history.rest_of(step).loads else original), ""
+        rest = self.history.rest_of(step)
+        yield (rest if rest.has_loaded_state else original), ""
         durable = step.after.saved()
         kept = [name for name in self.history.fields if name in durable]
         earlier = (s for s in reversed(self.steps[: step.number]) if s.node == step.node)
@@ -235,7 +238,7 @@ class Investigation:
         counts = Counter(canonical_key(call) for call in invoked if not isinstance(call, Get))
         seen: dict[Any, StoreEvent] = {}
         repeats = []
-        for event in (event for event in self.history.first.values() if event.changes):
+        for event in (event for event in self.history.first_applies.values() if event.changes):
             whole, *parts = map(
                 canonical_key, (event.command, *named_parts(event.command).values())
             )
@@ -264,8 +267,8 @@ class Investigation:
 
     def _changes(self) -> list[StoreEvent]:
         """Return the events that change a store, starting with the last one."""
-        news = filter(self.history.is_news, reversed(self.history.events))
-        return [e for e in news if e.changes and not e.loads]
+        news = filter(self.history.has_new_effect, reversed(self.history.events))
+        return [e for e in news if e.changes and not e.has_loaded_state]
 
     def _membership(self) -> list[Lead]:
         """Find the last steps that start, compact or skip a membership change at a risky moment."""
@@ -299,7 +302,7 @@ class Investigation:
                 skipped = [
                     text for (i, _), text in changes.items() if end < i <= new.snapshot_index
                 ]
-                if self.history.rest_of(step).loads and skipped:
+                if self.history.rest_of(step).has_loaded_state and skipped:
                     found["skipped"] = step, f"learns of {skipped[-1]} only from this snapshot"
                 elif pending:
                     found["taken"] = step, f"takes a snapshot while {pending[-1]}"

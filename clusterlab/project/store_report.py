@@ -88,19 +88,21 @@ def _timeline(case: Investigation, main: Sequence[StoreEvent], lines_max: float)
     """Describe the events in order. Without room for all, prefer the latest relevant changes."""
     history = case.history
     main = [
-        history.rest_of(e.step) if e.loads else e for e in main if e.step.node in history.groups
+        history.rest_of(e.step) if e.has_loaded_state else e
+        for e in main
+        if e.step.node in history.groups
     ]
-    events = [event for event in history.events if event in main or history.is_news(event)]
+    events = [event for event in history.events if event in main or history.has_new_effect(event)]
     # An event without a change can repeat forever, so it is listed only once.
     alike: dict[Any, list[StoreEvent]] = {}
     for event in events:
-        is_single = event.changes or event.loads or isinstance(event, TakeSnapshot)
+        is_single = event.changes or event.has_loaded_state or isinstance(event, TakeSnapshot)
         same = event.group, type(event), canonical_key([event.command, event.sends])
         alike.setdefault(event if is_single else same, []).append(event)
     counts = {next((e for e in s if e in main), s[-1]): len(s) for s in alike.values()}
 
     def rank(event: StoreEvent) -> tuple[int, ...]:
-        is_change = bool(event.changes) and not event.loads
+        is_change = bool(event.changes) and not event.has_loaded_state
         return event in main, case.relevance(event), is_change, event.step.number
 
     rows: dict[StoreEvent, list[str]] = {}
@@ -125,7 +127,7 @@ def _title(event: StoreEvent) -> str:
     if step.event.kind == "restart":
         has = f" with a snapshot up to entry {snapshot}" if snapshot else ""
         return f"{step.node} restarts{has}"
-    if event.loads:
+    if event.has_loaded_state:
         return f"{step.node} installs {step.src}'s snapshot up to entry {snapshot}"
     if step.event.kind == "fire":
         return f"{step.node}'s timer {text_of(step.event.data['timer'])} fires"
@@ -136,7 +138,7 @@ def _title(event: StoreEvent) -> str:
 
 def _row(event: StoreEvent, count: int, history: StoreHistory) -> list[str]:
     """Describe an event in the timeline: what happened, what it changed, and what it sent."""
-    effects = [] if event.loads else [*map(str, event.changes)]
+    effects = [] if event.has_loaded_state else [*map(str, event.changes)]
     effects = effects or (["no change"] if isinstance(event, Apply) else [])
     receivers: dict[str, set[str]] = {}
     for name, message in event.sends:
