@@ -387,7 +387,7 @@ def _ends_in_error(recorded: list[AnyEvent]) -> bool:
 
 def _comparable_outputs(node: Node, recorded: list[AnyEvent]) -> list[AnyEvent]:
     """Return the outputs that the effects of a step must reproduce."""
-    outputs = [e for e in recorded if e.kind not in (*CRASH_KINDS, "state")]
+    outputs: list[AnyEvent] = [e for e in recorded if e.kind not in (*CRASH_KINDS, "state")]
     if isinstance(node, ProgramHost):
         # What a program prints doesn't affect its run, and a traceback names this machine's files.
         return [e for e in outputs if e.kind != "note"]
