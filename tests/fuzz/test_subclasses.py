@@ -55,7 +55,7 @@ FOUND = [
     ("IgnoresLeases", False, -6, "LeaseIsRespected"),
     ("CountsOldVotes", True, -48, "RepliesWereSent"),
     ("ProposesOldestCommand", True, -1, "SlotProposalIsSafe"),
-    ("ReadsBeforeRecovery", True, -1, "ReadSeesEarlierBallots"),
+    ("ReadsBeforeRecovery", True, -3, "ReadSeesEarlierBallots"),
     ("CountsOldAcks", True, -38, "MatchIndexIsTrue"),
     ("CountsOldBallots", True, -2, "VotesWereCast"),
     ("CountsOldRounds", True, -1, "ReadIsConfirmed"),
