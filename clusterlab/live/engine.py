@@ -13,8 +13,8 @@
 import threading
 import time
 import weakref
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import AbstractContextManager, ExitStack
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from typing import Any, ClassVar, Self, override
 
@@ -38,7 +38,7 @@ from clusterlab.live.fault_injector import FaultInjector
 from clusterlab.live.host import Host
 from clusterlab.live.inspector import Inspector
 from clusterlab.live.pace import LivePacer
-from clusterlab.live.processes import Processes
+from clusterlab.live.processes import CLIENTS, Process, Processes
 from clusterlab.live.remote import Machines
 from clusterlab.live.rewind import Gate, check_resumable, counts_at, end_of_step
 from clusterlab.live.session import Progress, session
@@ -83,24 +83,34 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         self.can_rewind = record
         self._clock = ClusterClock(time.monotonic(), speed)
         self._end_ms: float | None = None
-        self._gate = Gate()
-        self._control_lock = RLock()
-        self._pacer_lock = RLock()
-        self._ticked = threading.Condition(RLock())
         self._failures: list[Exception] = []
+        """The errors that the next waits will raise, oldest first."""
         self._lost_machines: set[str] = set()  # those whose loss was reported
         self._is_connected: Callable[[], bool] = lambda: True
         self._ended_by_shutdown = False
         self._cleanups = ExitStack()
         """What `stop` has to undo, however far `start` has got."""
 
-        # These need a connection to Ray, so `start` creates them.
-        self.machines: Machines
-        self.processes: Processes
+        # Lock order: the gate comes before any of the other three, and `_ticked` comes last. No
+        # method here takes both `_control_lock` and `_pacer_lock`.
+        self._gate = Gate()
+        """Lets many threads use the cluster at once (`in_use`), or a single one rewind it."""
+        self._control_lock = RLock()
+        """Held to add a node, apply a network fault or set `is_stopped`, one at a time."""
+        self._pacer_lock = RLock()
+        """Guards the pacer's clock. A rewind holds it, so that no view can move the clock."""
+        self._ticked = threading.Condition(RLock())
+        """Guards no data. It wakes the threads in `wait_until` after each `tick`."""
+
+        # `start` sets these as it joins Ray.
         self._progress: Progress
         self._folders: Folders
+        self.machines: Machines
+
+        # `_create_parts` then builds each of these from the ones above it.
         self._wire: Wire
         self._collector: Collector
+        self.processes: Processes
         self._supervisor: Supervisor
         self._injector: FaultInjector
         self._inspector: Inspector
@@ -207,7 +217,9 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         """Wait for a condition. If a node fails with an error, raise that error."""
 
         def is_met() -> bool:
-            if not self.stop_if_lost() and not self.is_stopped:
+            was_ray_shut_down = bool(self.stop_if_lost())
+            is_running = not was_ray_shut_down and not self.is_stopped
+            if is_running:
                 self._raise_failure()
             return condition()
 
@@ -237,19 +249,19 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
     def present_place(self) -> Place:
         self.processes.control_all(Host.finish_turn)  # an operation may just have been submitted
         count = self._collector.flush()
-        return Place(0, self.now_ms, count)
+        return _place(at_ms=self.now_ms, events=count)
 
     @override
     def place_after(self, count: int, at_ms: float) -> Place:
         trace = self.trace
         count = end_of_step(trace, count)
         latest_ms = trace[count].at_ms if count < len(trace) else self.now_ms
-        return Place(0, min(at_ms, latest_ms), count)
+        return _place(at_ms=min(at_ms, latest_ms), events=count)
 
     @override
     def places_at(self, at_ms: float) -> tuple[Place, Place]:
         before, after = counts_at(self.trace, at_ms)
-        return Place(0, at_ms, before), Place(0, at_ms, after)
+        return _place(at_ms=at_ms, events=before), _place(at_ms=at_ms, events=after)
 
     @override
     def resumed_at(self, place: Place, confirm: Callable[[], None]) -> Self:
@@ -277,18 +289,12 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
             trace = Trace()
             trace.events, trace.choices = list(snapshot.events), dict(snapshot.choices)
             trace.take_nodes_from(self._trace, servers, clients)
-            was_held = self.pacer.is_held
-            self.pacer.hold()
-            try:
+            with _clock_held(self.pacer):
                 self._supervisor.continue_from(snapshot, trace)
                 self._trace = trace
-                self.rewinds += (Place(0, snapshot.now_ms, len(snapshot.events)),)
+                self.rewinds += (_place(at_ms=snapshot.now_ms, events=len(snapshot.events)),)
                 self._failures.clear()
                 self._injector.forget_kills_after(snapshot.now_ms)
-            finally:
-                self.pacer.hold()  # it learns when the next steps are due
-                if not was_held:
-                    self.pacer.release()
 
     # --- recording ---
 
@@ -389,18 +395,12 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
         self._raise_failure()
         end_ms = self.now_ms + limit_ms
         process = self.processes.of(node)
-
-        def check_process() -> bool:
-            process.check_can_run_clients()
-            return False
-
         with self.demand.waiting():
             if self.health(node) != "dead":
                 result = self._await_result(node, operation, end_ms, poll)
                 if result is not None:
                     return result
-            # No result will arrive, but waiting can still raise an error that explains the failure.
-            self.wait_until(check_process, end_ms, poll)
+            self._wait_for_failure(process, end_ms, poll)
         return None
 
     def _await_result(
@@ -415,6 +415,18 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
             self._raise_failure()
             poll()
         return None
+
+    def _wait_for_failure(self, process: Process, end_ms: float, poll: Poll) -> None:
+        """Raise the error that explains a missing result, if there is one by `end_ms`.
+
+        That is either a node's error, which any wait raises, or the exit of the clients' process.
+        """
+
+        def has_lost_clients() -> bool:
+            return process.name == CLIENTS and not process.alive
+
+        if self.wait_until(has_lost_clients, end_ms, poll):
+            process.check_can_run_clients()
 
     @override
     def submit(self, node: NodeId, operation: Message) -> None:
@@ -450,13 +462,32 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
             process = self.processes.of(node)
             if process.paused:  # a stopped process can't reply
                 self.apply(Resume(node))
-            has_crashed = partial(self._supervisor.is_dead, node)
-            if not has_crashed() and not self.processes.query(
-                process, host_faults.cancel_kill, node
-            ):
-                # The node has just crashed, and can be restarted only once that has been noticed.
-                self.wait_until(has_crashed, self.now_ms + CRASH_NOTICE_LIMIT_MS, allow_interrupt)
+            is_known_dead = partial(self._supervisor.is_dead, node)
+            if not is_known_dead():
+                was_canceled = self.processes.query(process, host_faults.cancel_kill, node)
+                if not was_canceled:
+                    # The node has just crashed, and can restart only once that has been noticed.
+                    end_ms = self.now_ms + CRASH_NOTICE_LIMIT_MS
+                    self.wait_until(is_known_dead, end_ms, allow_interrupt)
             self._injector.pending_kills.discard(node)
+
+
+def _place(*, at_ms: float, events: int) -> Place:
+    """Return a place in a live run, which doesn't count the calls from outside."""
+    return Place(inputs=0, at_ms=at_ms, events=events)
+
+
+@contextmanager
+def _clock_held(pacer: LivePacer) -> Iterator[None]:
+    """Stop the clock while the block replaces the nodes, and restart it if it was running."""
+    was_held = pacer.is_held
+    pacer.hold()
+    try:
+        yield
+    finally:
+        pacer.hold()  # holding again asks the new nodes when their next steps are due
+        if not was_held:
+            pacer.release()
 
 
 def _collect(engine_ref: weakref.ref[LiveEngine]) -> None:
