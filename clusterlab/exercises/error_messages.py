@@ -17,6 +17,8 @@ from clusterlab.runner.timeouts import must_terminate
 
 WRONG_TYPE_ERRORS = (AttributeError, IndexError, KeyError, TypeError, ValueError)
 """The exceptions that a value of the wrong type typically causes."""
+RETURNS_NOTHING = "returned None, but it must `return` a value in every case"
+"""Identifies a missing `return` in a verdict, where only the error's text is left."""
 _TYPE_GROUPS = ((dict,), (list,), (tuple,), (set, frozenset), (str,), (int, float))
 """Groups of types that are treated as interchangeable."""
 
@@ -113,7 +115,7 @@ def _wrap_method(
         value = _call_method(name, method, arguments)
         returned[name] = value
         if not name.startswith("on_") and value is None and not returns_none:
-            raise NodeError(f"{name} returned None, but it must `return` a value in every case.")
+            raise NodeError(f"{name} {RETURNS_NOTHING}.")
         return value
 
     return run

@@ -22,6 +22,7 @@ from clusterlab.classroom.grading.checkers.exercise import check_answer
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.scoring import _for_student
 from clusterlab.classroom.grading.submissions.cells import read_cells
+from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.classroom.grading.tasks.written import WrittenTask
 from clusterlab.cli import main
 from clusterlab.core.errors import ScenarioError
@@ -413,6 +414,166 @@ def test_a_report_names_only_code_that_has_run():
     assert "teacher" not in first.sentence
     assert first.grading.failed_tests == ["post 1", "post 2", "post 3"]
     assert "on_post, line 12: `while self.ready(m)" in grade(code, "60/post").sentence
+
+
+SHARES_A_HELPER = """
+from ds101.chat import Chat
+
+def follows(number, seen):
+    return number {compares} seen + 1
+
+class First(Chat):
+    def is_next(self, m):
+        return follows(m.number, self.seen)
+
+    def ready(self, m):
+        return self.is_next(m)
+
+class Second(First):
+    def on_post(self, src, m):
+        self.waiting.append(m)
+        {keyword} due := [post for post in self.waiting if {condition}]:
+            self.waiting.remove(due[0])
+            self.seen = due[0].number
+"""
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+@pytest.mark.parametrize(
+    ("condition", "helper"),
+    [("self.is_next(post)", "`is_next`"), ("follows(post.number, self.seen)", "`follows`")],
+)
+def test_a_bug_in_a_helper_of_part_1_does_not_count_against_part_2(condition, helper):
+    code = SHARES_A_HELPER.format(compares="<", keyword="while", condition=condition)
+    doubt = grade(code, "60/post").grading.doubt
+    assert f"{helper}, it may rely on the answer to 60/ready" in doubt
+    first = grade(code, "60/ready")
+    assert (first.ok, first.grading.doubt) == (False, "")
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+def test_part_2_fails_by_itself_if_it_uses_the_helper_of_a_correct_part_1():
+    code = SHARES_A_HELPER.format(compares="==", keyword="if", condition="self.is_next(post)")
+    verdict = grade(code, "60/post")
+    assert (verdict.ok, verdict.grading.doubt) == (False, "")
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+@pytest.mark.parametrize("condition", ["super().ready(post)", "First.ready(self, post)"])
+def test_part_2_gets_the_teachers_part_1_however_it_calls_it(condition):
+    code = SHARES_A_HELPER.format(compares="<", keyword="while", condition=condition)
+    assert grade(code, "60/post").ok
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("chat")
+def test_a_missing_return_has_a_group_of_its_own():
+    code = SHARES_A_HELPER.format(compares="==", keyword="while", condition="True")
+    verdict = grade(code.replace("return self.is_next", "self.is_next"), "60/ready")
+    assert ExerciseTask("60/ready", 1).describe(verdict) == "Doesn't return a value in every case"
+
+
+@pytest.mark.usefixtures("chat")
+@pytest.mark.parametrize("typo", ["def ready(self, m)", "def follows(number, seen)"])
+def test_a_cell_with_a_syntax_error_keeps_its_helpers_and_is_shown_as_written(typo):
+    code = SHARES_A_HELPER.format(compares="==", keyword="while", condition="self.is_next(post)")
+    first, second = code.replace(f"{typo}:", typo).split("class Second")
+    cells = [
+        ("cell 1", first),
+        ("cell 2", f"class Second{second}check_exercise('60/post', Second)"),
+    ]
+    work = StudentWork("Vic", False, find_attempts(cells))
+    assert [attempt.undefined for attempt in work.answers["60/post"]] == [()]
+    task = ExerciseTask("60/post", 1)
+    assert task.code(task.candidates(work)[0]).startswith(f"{first.strip()}\n\nclass Second")
+
+
+VOTING = """
+from clusterlab import Message, Node, volatile
+
+class Prepare(Message):
+    pass
+
+class Vote(Message):
+    yes: bool
+
+class Site(Node):
+    peers: tuple[str, ...] = ()
+    is_willing: bool = True
+    has_committed: bool = volatile(False)
+    # BEGIN SOLUTION
+    secret_tally: int = volatile(0)
+    # END SOLUTION
+
+    def on_start(self):
+        self.broadcast(Prepare(), self.peers)
+
+    def on_prepare(self, src, m):
+        # BEGIN SOLUTION
+        self.send(src, Vote(self.is_willing))
+        # END SOLUTION
+
+    def on_vote(self, src, m):
+        # BEGIN SOLUTION
+        self.secret_tally += m.yes
+        self.has_committed = self.secret_tally == len(self.peers)
+        # END SOLUTION
+"""
+VOTING_PARTS = """
+from clusterlab import Faults, Model, always, sometimes
+from clusterlab.exercises import *
+from ds101.voting import Site
+
+def runs(is_willing, rule):
+    nodes = lambda site: [site("c", peers=("p",)), site("p", is_willing=is_willing)]
+    faults = Faults(links="reliable", failures="none")
+    return ModelCheck("runs", lambda site: Model(nodes(site), properties=(rule,), faults=faults))
+
+commits = lambda state: any(node.has_committed for node in state.nodes)
+CHECKS = (
+    runs(True, sometimes("a site commits", commits)),
+    runs(False, always("Atomic", lambda state: not commits(state))),
+)
+EXERCISES = (
+    Exercise("60/prepare", Site, ("on_prepare",), (), CHECKS, ""),
+    Exercise("60/vote", Site, ("on_vote",), (), CHECKS, ""),
+)
+"""
+ALWAYS_YES = """
+from ds101.voting import Site, Vote
+
+class First(Site):
+    def on_prepare(self, src, m):
+        self.send(src, Vote(True))
+
+check_exercise("60/prepare", First)
+"""
+
+
+@pytest.mark.long
+def test_without_hidden_tests_a_student_reads_the_failure_that_the_teacher_does(
+    course, monkeypatch
+):
+    write_lab(course)
+    (course / "ds101" / "voting.py").write_text(VOTING)
+    (lab := course / "ds101" / "lab_60_voting").mkdir()
+    (lab / "exercises.py").write_text(VOTING_PARTS)
+    (folder := course.parent / "in").mkdir()
+    (folder / "mia.ipynb").write_text(notebook(ALWAYS_YES), "utf-8")
+    (course / "hw.toml").write_text(
+        'title = "Voting"\n[[tasks]]\nkind = "exercise"\nname = "60/prepare"\npoints = 1'
+    )
+    monkeypatch.chdir(course)
+    main(["grade", str(folder), "--assignment", "hw.toml"])
+    for page in ("mia.html", "private/mia.html"):
+        report = (course / "graded" / page).read_text("utf-8")
+        assert "Violated property: Atomic. This check ran your" in report
+        assert "hidden test" not in report
+    for page in ("mia.html", "class.html"):
+        assert "secret_tally" not in (course / "graded" / page).read_text("utf-8")
 
 
 def test_a_report_says_with_whose_parts_the_public_tests_pass():

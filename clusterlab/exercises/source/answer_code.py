@@ -77,6 +77,8 @@ class Attempt(NamedTuple):
     """Why the answer couldn't be read, or "" if there was no problem."""
     lacking: tuple[str, ...] = ()
     """What the answer may rightly need but the grader can't provide, such as `import numpy`."""
+    broken_cells: tuple[tuple[str, str], ...] = ()
+    """The name and original text of each cell that `source` has a repaired version of."""
 
 
 class TooMuchCodeError(Exception):
@@ -140,6 +142,7 @@ class _Notebook:
         self.statements: list[_Statement] = []
         self.checks: list[_Check] = []
         self._lines: dict[str, list[str]] = {}
+        self._broken: dict[str, str] = {}
         self._binders: dict[str, list[int]] = defaultdict(list)
         self._deadline = time.process_time() + ANALYSIS_CPU_S
         self._check_names = {CHECK}
@@ -193,7 +196,8 @@ class _Notebook:
                 self._add_checks(ast.parse(comment), len(self.statements))
 
     def _add_remains(self, cell: str, source: str, reason: str) -> None:
-        """Add the new classes of a cell that has a syntax error, because others may extend them."""
+        """Add the new definitions of a cell that has a syntax error, which others may need."""
+        self._broken[cell] = source
         text = repaired(source, reason)
         with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
             self._lines[cell] = text.split("\n")
@@ -391,6 +395,7 @@ class _Notebook:
             tuple(unavailable),
             tuple(sorted(undefined)),
             lacking=tuple(dict.fromkeys(lacking)),
+            broken_cells=tuple(item for item in self._broken.items() if item[0] in dict(sources)),
         )
 
     def _clashes(self, needed: list[_Statement]) -> list[str]:

@@ -1,17 +1,18 @@
-"""Rescues the classes of a cell that has a syntax error, so that the error costs only its part."""
+"""Rescues the definitions in a cell with a syntax error, so that the error costs only its part."""
 
 import ast
 import re
 
-_STATEMENT = re.compile(r"^(?:class|from|import) .*(?:\n(?:[ \t#)].*)?$)*", re.MULTILINE)
+_STATEMENT = re.compile(r"^(?:class|def|from|import) .*(?:\n(?:[ \t#)].*)?$)*", re.MULTILINE)
 _HEADER = re.compile(r"class \w+ *\([\w., ]*\)")
+_FUNCTION = re.compile(r"def (\w+)")
 _METHOD = re.compile(r"^([ \t]+)def (\w+).*(?:\n(?:\1[ \t)].*|[ \t]*(?:#.*)?)$)*", re.MULTILINE)
 
 
 def repaired(source: str, reason: str) -> str:
-    """Return a cell's imports and classes, on their original lines.
+    """Return a cell's imports, classes and functions, on their original lines.
 
-    A method that can't be parsed raises a SyntaxError with this reason when it is called.
+    A function that can't be parsed raises a SyntaxError with this reason when it is called.
     """
     lines = [""] * (source.count("\n") + 1)
     line = position = 0
@@ -24,11 +25,14 @@ def repaired(source: str, reason: str) -> str:
 
 def _versions(statement: str, reason: str) -> list[str]:
     """A statement as it is, without its broken methods, and without any of its code."""
-    if (header := _HEADER.match(statement)) is None:
-        return [statement]
 
     def stub(name: str, indent: str = " ") -> str:
         return f"{indent}def {name}(self, *_): raise SyntaxError({reason!r})"
+
+    if function := _FUNCTION.match(statement):
+        return [statement, stub(function[1], "")]
+    if (header := _HEADER.match(statement)) is None:
+        return [statement]
 
     def checked(method: re.Match[str]) -> str:
         if _parses(f"class _:\n{method[0]}"):

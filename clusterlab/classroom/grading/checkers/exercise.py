@@ -4,8 +4,9 @@ The proxy goes through the same unit tests, model checking and fuzzing as a clas
 """
 
 import inspect
+import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -25,13 +26,18 @@ from clusterlab.core.files.text import read_text
 from clusterlab.core.node import Node
 from clusterlab.exercises.catalog import find_exercise
 from clusterlab.exercises.check import first_unwritten
-from clusterlab.exercises.courses import added
+from clusterlab.exercises.courses import added, is_course_module
 from clusterlab.exercises.exercise import Answer, CheckResult, Exercise, ProgressCallback, Quiz
 from clusterlab.exercises.feedback import Feedback, Grading, failed
-from clusterlab.exercises.parts import borrowed_methods, methods_of_other_parts, noting_teachers
+from clusterlab.exercises.parts import (
+    added_fields,
+    borrowed_methods,
+    methods_of_other_parts,
+    noting_teachers,
+)
 from clusterlab.exercises.searches import NO_PROGRESS, FuzzCheck
 from clusterlab.exercises.source.answer_code import Source
-from clusterlab.exercises.source.markers import with_blank_secrets
+from clusterlab.exercises.source.markers import private_names, with_blank_secrets
 from clusterlab.exercises.source.stubs import forget_original, replace_with_stubs
 from clusterlab.exercises.student_checks import without_reference
 from clusterlab.runner.importer import register_source
@@ -162,4 +168,23 @@ def check_answer(request: dict[str, Any], _report: Callable[[Any], None]) -> Fee
     teachers = {*given, *methods_of_other_parts(exercise)} - {*own}
     ran = [name for name in verdict.grading.called if name in teachers]
     verdict = replace(verdict, grading=verdict.grading._replace(given=ran))
-    return noting_teachers(exercise, verdict, ran)
+    verdict = noting_teachers(exercise, verdict, ran)
+    return _without_private_fields(verdict, added_fields(exercise, answer) if answer else ())
+
+
+def _without_private_fields(verdict: Feedback, students_fields: Iterable[str]) -> Feedback:
+    """Leave out a counterexample that shows a field which students' version of the course lacks."""
+    modules = [module for name, module in sys.modules.items() if is_course_module(name)]
+    private = {
+        name
+        for module in modules
+        for cls in vars(module).values()
+        if isinstance(cls, type) and issubclass(cls, Node)
+        for name in private_names(cls) & cls.__dataclass_fields__.keys()
+    }
+    story, run = verdict.counterexample_story, verdict.packed_run
+    shown = " ".join([*(story.lines() if story else ()), *(run.lines if run else ())])
+    if private.difference(students_fields).isdisjoint(re.findall(r"\w+", shown)):
+        return verdict
+    sentence = f"{verdict.sentence} The run isn't shown, because it reveals the teacher's solution."
+    return replace(verdict, sentence=sentence, counterexample_story=None, packed_run=None)

@@ -1,10 +1,9 @@
 """Decides which part of a homework is to blame when a student's class fails.
 
 `exercises/parts.py` checks a failing part again with the teacher's version of the other parts. That
-failure is the part's own, unless the part needs something that only the student's version does,
-such as updating a field that the student added, or one that the teacher's version leaves alone.
-Then the failure of the whole class counts if the other parts are shown to work. Otherwise, the
-parts can't be told apart.
+failure is the part's own, unless the part still depends on the student's version of another one:
+on its helpers, or on its updates to a field. Then the failure of the whole class counts if the
+other parts are shown to work. Otherwise, the parts can't be told apart.
 """
 
 import ast
@@ -51,11 +50,7 @@ def verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check)
     whole, answer, classes = check(exercise, (), only)
     if answer is None or whole.ok or not other_parts(exercise):
         return whole
-    later = later_parts(exercise)
-    earlier = [
-        name for part in other_parts(exercise) if part.name not in later for name in part.methods
-    ]
-    borrowed = borrowed_methods(exercise, answer)
+    earlier, borrowed = _earlier_methods(exercise), borrowed_methods(exercise, answer)
     replaced = [name for name in methods_of_other_parts(exercise) if name in (*earlier, *borrowed)]
     given, alone = tuple(replaced), whole
     if given:
@@ -65,6 +60,12 @@ def verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check)
     if alone.ok or alone.grading.ungraded:
         return noting_teachers(exercise, alone, given)
     return _Failure(exercise, source, answer, check, whole, alone, given).verdict()
+
+
+def _earlier_methods(exercise: Exercise) -> list[str]:
+    later = later_parts(exercise)
+    parts = (part for part in other_parts(exercise) if part.name not in later)
+    return [name for part in parts for name in part.methods if name not in exercise.methods]
 
 
 @dataclass(frozen=True)
@@ -102,9 +103,10 @@ class _Failure:
         return _in_doubt(self.whole, reason, is_about_later_parts={*suspects} <= unwritten)
 
     def _need(self, written: Iterable[Exercise]) -> str:
-        """Why the teacher's methods may have caused the failure, as the start of a sentence."""
-        if fields := self._shared_fields(methods_of_other_parts(self.exercise)):
-            names = join_with_and([f"`{name}`" for name in fields])
+        """Why another part may have caused the failure, as the start of a sentence."""
+        fields = self._shared_fields(methods_of_other_parts(self.exercise))
+        if shared := sorted({*fields, *self._borrowed_helpers()}):
+            names = join_with_and([f"`{name}`" for name in shared])
             return f"For {names}, it may rely on"
         test = test_named_in(self.exercise, self.alone) if self.given else ""
         may_pass = test and test != test_named_in(self.exercise, self.whole)
@@ -129,7 +131,7 @@ class _Failure:
         """The student's own fields that this part uses, and that another part does or might."""
         code, base = _Code(self.source), self.exercise.base
         added = added_fields(self.exercise, self.answer)
-        known = {*dir(base), *base.__dataclass_fields__, *code.functions}
+        known = {*dir(base), *base.__dataclass_fields__, *code.methods}
         fields = code.attributes(self.exercise.methods, self.given) & (
             {*added} | (code.attributes_of_self - known)
         )
@@ -137,6 +139,17 @@ class _Failure:
             theirs = code.attributes(self.given, self.exercise.methods)
             fields &= theirs | code.declared_beside(self.given, self.exercise.methods)
         return sorted(fields)
+
+    def _borrowed_helpers(self) -> set[str]:
+        """The student's definitions that this part uses, and that belong to an earlier part.
+
+        A definition belongs to the first part that uses it, or whose class contains it.
+        """
+        code, methods = _Code(self.source), self.exercise.methods
+        earlier = _earlier_methods(self.exercise)
+        theirs = code.declared_beside(earlier, methods)
+        theirs |= code.attributes([*earlier, *theirs], methods)
+        return code.attributes(methods, self.given) & theirs & code.definitions.keys()
 
     def _fails_without(self, others: Iterable[str]) -> bool:
         """Whether this is the first part, and its test fails before it reaches a later one."""
@@ -182,29 +195,35 @@ def _names_used_by(part: Exercise) -> set[str]:
 
 
 class _Code:
-    """The attributes that a student's functions mention, which include all fields that they use."""
+    """The names that a student's code mentions, which include all fields and helpers it uses."""
 
     def __init__(self, source: Source) -> None:
-        nodes: list[ast.AST] = []
+        statements: list[ast.stmt] = []
         for _, text in source.sources:
             with warnings.catch_warnings(action="ignore"), suppress(SyntaxError, RecursionError):
-                nodes += ast.walk(ast.parse(text))
+                statements += ast.parse(text).body
+        nodes = [node for statement in statements for node in ast.walk(statement)]
         self._classes = [node for node in nodes if isinstance(node, ast.ClassDef)]
-        self.functions: dict[str, set[str]] = defaultdict(set)
-        """The names in the functions of each name."""
+        members = (node for cls in self._classes for node in cls.body)
+        methods = [node for node in members if isinstance(node, ast.FunctionDef)]
+        self.methods = {method.name for method in methods}
+        self.definitions: dict[str, set[str]] = defaultdict(set)
+        """For each method, and each top-level function, class or variable, the names in it."""
+        for definition in (*statements, *methods):
+            is_class = isinstance(definition, ast.ClassDef)  # its methods count one by one
+            for name in _defined_by(definition):
+                self.definitions[name].update(() if is_class else _mentioned_in(definition))
         self.attributes_of_self = set[str]()
         for node in nodes:
             match node:
-                case ast.FunctionDef(name):
-                    self.functions[name].update(*map(_names_in, ast.walk(node)))
                 case ast.Attribute(ast.Name("self"), name):
                     self.attributes_of_self.add(name)
 
     def attributes(self, methods: Iterable[str], without: Iterable[str]) -> set[str]:
-        """The names in some methods and in the functions that they call, except for `without`."""
+        """The names in some methods and in the definitions that they use, except for `without`."""
         found, waiting, skipped = set[str](), [*methods], {*without}
         while waiting:
-            new = self.functions.get(waiting.pop(), set()) - found - skipped
+            new = self.definitions.get(waiting.pop(), set()) - found - skipped
             found |= new
             waiting += new
         return found
@@ -215,8 +234,19 @@ class _Code:
         for cls in self._classes:
             defined = {node.name for node in cls.body if isinstance(node, ast.FunctionDef)}
             if defined & {*methods} and not defined & {*without}:
-                found.update(*map(_names_in, ast.walk(cls)))
+                found.update(defined, _mentioned_in(cls))
         return found
+
+
+def _defined_by(statement: ast.stmt) -> list[str]:
+    if isinstance(statement, ast.FunctionDef | ast.ClassDef):
+        return [statement.name]
+    names = (node for node in ast.walk(statement) if isinstance(node, ast.Name))
+    return [name.id for name in names if isinstance(name.ctx, ast.Store)]
+
+
+def _mentioned_in(tree: ast.AST) -> set[str]:
+    return {name for node in ast.walk(tree) for name in _names_in(node)}
 
 
 def _names_in(node: ast.AST) -> tuple[str, ...]:

@@ -30,8 +30,7 @@ def main() -> None:
         try:
             for location, _ in request.get("courses", ()):
                 if request.get("is_public"):
-                    public = _public_version(location, has_solutions=bool(request.get("given")))
-                    use_course(stack.enter_context(public))
+                    use_course(stack.enter_context(_public_version(location)))
                 else:
                     use_course(location)
         except ClusterlabError as error:
@@ -41,16 +40,16 @@ def main() -> None:
 
 
 @contextmanager
-def _public_version(location: str, *, has_solutions: bool) -> Iterator[Path]:
+def _public_version(location: str) -> Iterator[Path]:
     """Write a course's code without its hidden tests to a temporary folder, and yield its location.
 
-    The solutions are needed to check one part of a homework with the teacher's other parts.
+    The solutions stay, so that only a test can make the public verdict differ from the full one.
+    The sandbox never gets them.
     """
     course = find_course(location)
     assert course is not None
-    files = student_modules(course)
-    if has_solutions:
-        files = {name: without_hidden_tests(read_text(course.code.parent / name)) for name in files}
+    names = student_modules(course)
+    files = {name: without_hidden_tests(read_text(course.code.parent / name)) for name in names}
     for path in course.files():
         if path.name == "rules.toml":
             files[path.relative_to(course.code.parent).as_posix()] = read_text(path)

@@ -11,7 +11,7 @@ import inspect
 import sys
 import traceback
 import types
-from collections.abc import Iterator, KeysView, Mapping, ValuesView
+from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from functools import cache, partial
@@ -104,6 +104,7 @@ class AnswerHost(Host):
         The reply starts with that method's index. In place of the result, it has the arguments and
         the line that makes the call. If the call has finished, the reply starts with None.
         """
+        assert self._base is not None
         node = _new_node(self._answer, config)
         fields, pending = self._restore(node, fields), iter(outcomes)
 
@@ -116,10 +117,10 @@ class AnswerHost(Host):
             return outcome[0]
 
         for index, method in enumerate(self._setup["given"]):
-            call = partial(given, index)
-            is_property = isinstance(inspect.getattr_static(self._base, method), property)
-            stand_in = property(lambda _, call=call: call()) if is_property else staticmethod(call)  # type: ignore[misc]
-            setattr(self._answer, method, stand_in)
+            stand_in = _stand_in(inspect.getattr_static(self._base, method), partial(given, index))
+            for cls in self._answer.__mro__:  # `super()` mustn't reach the student's version either
+                if cls not in self._base.__mro__:
+                    setattr(cls, method, stand_in)
         try:
             return [None, *_reply(_run_method(node, name, arguments), node, fields)]
         except _GivenCall as stop:
@@ -174,6 +175,17 @@ class AnswerHost(Host):
 
 class _GivenCall(BaseException):
     """Stops the student's method at a call that the checker has to make."""
+
+
+def _stand_in(original: object, call: Callable[..., Any]) -> object:
+    """Return a class member that is used like `original`, and passes its arguments to `call`."""
+    if isinstance(original, staticmethod | classmethod):
+        return staticmethod(call)
+
+    def method(_node: Node, /, *positional: Any, **named: Any) -> Any:
+        return call(*positional, **named)
+
+    return property(method) if isinstance(original, property) else method
 
 
 def _students_line() -> str:

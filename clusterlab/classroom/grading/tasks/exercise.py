@@ -18,6 +18,7 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.catalog import find_exercise, lab_of, labs, rules
 from clusterlab.exercises.courses import BUILT_IN
+from clusterlab.exercises.error_messages import RETURNS_NOTHING
 from clusterlab.exercises.evaluation import UNNAMED_PROPERTIES, test_named_in, test_names
 from clusterlab.exercises.exercise import Exercise
 from clusterlab.exercises.feedback import Feedback
@@ -61,8 +62,9 @@ class ExerciseTask(Task):
 
     def code(self, candidate: Candidate) -> str:
         """The statements that the answer consists of, without the rest of the notebook."""
-        source = candidate.request["source"]
-        code = "\n\n".join(text.strip("\n") for _, text in source.sources)
+        source, broken = candidate.request["source"], dict(candidate.broken_cells)
+        texts = dict.fromkeys((cell, broken.get(cell, text)) for cell, text in source.sources)
+        code = "\n\n".join(text.strip("\n") for _, text in texts)
         return re.sub(rf"(?m)^{source.answer} = (\w+$)?", "", code).strip()
 
     def describe(self, verdict: Feedback) -> str:
@@ -71,6 +73,8 @@ class ExerciseTask(Task):
         test = test_named_in(exercise, verdict) if isinstance(exercise, Exercise) else ""
         if "doesn't terminate" in verdict.sentence:
             return "Doesn't terminate"
+        if RETURNS_NOTHING in verdict.sentence:
+            return "Doesn't return a value in every case"
         if NOT_IDEMPOTENT in verdict.sentence:
             return "Changes its state each time that a duplicate message arrives"
         how = f": {verdict.grading.stall}" if verdict.grading.stall else ""
@@ -103,6 +107,7 @@ class ExerciseTask(Task):
                         next((path for path, found in files.items() if attempt in found), ""),
                         {**request, "is_public": True} if has_hidden_tests else None,
                         None if part == self.name else {**request, "exercise": part},
+                        attempt.broken_cells,
                     )
                 )
         return candidates

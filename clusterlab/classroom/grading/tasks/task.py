@@ -30,6 +30,8 @@ class Candidate(NamedTuple):
     """If `request` runs hidden tests, a request that leaves them out, for the student's report."""
     condition: Request | None = None
     """For an answer to another task, its check there. It counts here only if both checks pass."""
+    broken_cells: tuple[tuple[str, str], ...] = ()
+    """The name and original text of each cell that `request` has a repaired version of."""
 
 
 def describe_lacking(names: Iterable[str]) -> str:
