@@ -7,7 +7,7 @@ disk, or by its last state if it never restarts.
 Two things keep this fast. First, each node's view is a plain dict that is updated only when a field
 changes. Second, a property is reevaluated only when a field in its `reads` changes, its ghost
 variable changes, or a node crashes or restarts. A property that inspects messages is evaluated
-after every step and every loss.
+after every step, and whenever the world changes between steps.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -43,7 +43,7 @@ from clusterlab.check.step_notes import (
 from clusterlab.check.vacuity import preconditions_of
 from clusterlab.core.effects import local_time
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import DropMessage, Fault, Kill
+from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.node import WORLD, Message, Node, NodeId, RawEffect, Send
 from clusterlab.core.result import Violation
 from clusterlab.core.trace_events import AFTER_THE_FAULTS
@@ -410,11 +410,9 @@ class PropertyMonitor(Observer):
     def after_fault(self, fault: Fault) -> None:
         if isinstance(fault, Kill):
             self._check_after(self.world.hosts[fault.node], None, None, (), is_start=False)
-        elif isinstance(fault, DropMessage):
-            self.after_loss()
 
     @override
-    def after_loss(self) -> None:
+    def after_change(self) -> None:
         if self._has_stale:  # as a property that reads the messages always is
             self._raise_if_any(self._check_state())
 

@@ -94,7 +94,7 @@ class Scenario(Result):
 def play_scenario(
     text: str | Path, nodes: Iterable[Node], properties: PropertyLike | Iterable[PropertyLike] = ()
 ) -> Scenario:
-    """Run a scenario, and check the properties after each step.
+    """Run a scenario, and check the properties after each step and each loss.
 
     Args:
         text: The scenario's text, or the `Path` of a scenario file.

@@ -27,8 +27,11 @@ class Observer:
     ) -> None:
         """A step has ended without an error. `effects` are those that were performed."""
 
-    def after_loss(self) -> None:
-        """A message has been dropped on arrival, because its receiver or its link was down."""
-
     def after_fault(self, fault: Fault) -> None:
         """A fault has taken effect between two steps."""
+
+    def after_change(self) -> None:
+        """The world has changed between two steps, through a loss, a duplicate or any fault.
+
+        This method and `after_step` together see every state that the world passes through.
+        """

@@ -259,6 +259,7 @@ class World:
         assert entry.channel is not None
         self.queue.drop(entry)
         self._log_drop(entry.host.id, entry.channel.src, entry.payload, reason, entry.cause)
+        self._report_change()
 
     def fire_timer(self, host: Host, timer: Timer, cause: int | None) -> None:
         """Fire a pending timer. `cause` is the event that set it."""
@@ -278,8 +279,7 @@ class World:
             host.calls.clear()  # the node has crashed, so these operations will get no result
         else:
             self._log_drop(host.id, channel.src, msg, reason, cause)
-            for observer in self.observers:
-                observer.after_loss()
+            self._report_change()
 
     def force_deliver(
         self, src: NodeId, dst: NodeId, msg: Message, cause: int | None = None
@@ -295,6 +295,7 @@ class World:
         seq = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, sent)
         channel = self.links.channel(src, dst)
         number = self.queue.push(self.now_ms, channel.target, channel, msg, seq)
+        self._report_change()
         return Scheduled(self.now_ms, number, channel.target, channel, msg, seq, 0.0)
 
     def deliver_again(self, src: NodeId, dst: NodeId, msg: Message, sent: int | None) -> None:
@@ -306,6 +307,10 @@ class World:
     def _deliver(self, host: Host, src: NodeId, msg: Message, cause: int | None) -> None:
         seq = self._log_step(host, "deliver", {"src": src, "msg": msg}, cause)
         self._run_step(host, src, msg, seq)
+
+    def _report_change(self) -> None:
+        for observer in self.observers:
+            observer.after_change()
 
     # --- Steps in the order of time ---
 
@@ -572,6 +577,7 @@ class World:
             return False
         for observer in self.observers:
             observer.after_fault(fault)
+        self._report_change()
         return True
 
     def cancel_pending_kills(self) -> None:
@@ -612,8 +618,13 @@ class World:
             if channel is not None and channel.src != WORLD:  # it had waited at the paused node
                 self._log_drop(host.id, channel.src, msg, "dead", cause)
         host.missed.clear()
-        for observer in self.observers:
-            observer.after_crash(host)
+        # A message that an observer drops now is part of the crash, which is reported as a whole.
+        observers, self.observers = self.observers, ()
+        try:
+            for observer in observers:
+                observer.after_crash(host)
+        finally:
+            self.observers = observers
 
     # --- The trace ---
 

@@ -232,6 +232,10 @@ class _ScriptEnv(Env):
         return options[self.choices_made[-1]]
 
 
+class _EndsInLossError(Exception):
+    """Losing an overtaken message violates a property, so the steps alone are no counterexample."""
+
+
 class StepReplayer(Observer):
     """Drives a world in which only the given steps happen.
 
@@ -331,8 +335,11 @@ class StepReplayer(Observer):
         drops = tuple(
             Move("drop", move.node, move.src, self.envelope(sent).msg) for sent in skipped
         )
-        for message_id in skipped:
-            self.discard(message_id)
+        try:
+            for message_id in skipped:
+                self.discard(message_id)
+        except ViolationError as error:
+            raise _EndsInLossError from error
         return step._replace(drops=drops)
 
     def _resolve(self, step: ReplayStep, host: Host) -> ReplayStep | None:
@@ -398,8 +405,8 @@ class StepReplayer(Observer):
         return Envelope(entry.channel.src, entry.host.id, entry.payload)
 
     def discard(self, message_id: MessageId) -> None:
-        """Take a message off the network."""
-        self.world.queue.drop(self._entries[message_id])
+        """Lose a message that is in flight."""
+        self.world.lose(self._entries[message_id])
 
     def undelivered(self) -> list[MessageId]:
         """Return the messages in flight, oldest first."""
@@ -435,6 +442,8 @@ def run_monitored(
     try:
         replayer.monitor = PropertyMonitor(replayer.world, properties, replayer.faults)
         run()
+    except _EndsInLossError:
+        return None
     except ViolationError as error:
         return error.violations[0]
     except NodeError as error:
