@@ -410,7 +410,9 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
             tables = SynchronousTables(steps, rules, budgets, (), delay_max_ms)
         fences = Fences(bounds.constraint, _prune_with_down_max(model, servers))
         has_clients = len(nodes) > len(servers)
-        graph = GoalGraph(tables, goals, fences, early_timers=early_timers, has_clients=has_clients)
+        graph = GoalGraph(
+            tables, goals, fences, model.faults, early_timers=early_timers, has_clients=has_clients
+        )
         graph.start(_client_requests(steps, invoke))
         return graph
 

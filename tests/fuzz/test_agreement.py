@@ -22,15 +22,18 @@ from clusterlab import (
     Timer,
     always,
     durable,
+    eventually,
     explore,
     sometimes,
     volatile,
 )
 from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Kill, Link, Pause
 from clusterlab.fuzz import Counterexample, diagnose, play_scenario, run_seed, shrink_run
+from clusterlab.fuzz.crashes import obey
 from clusterlab.fuzz.diagnosis import full_report
 from clusterlab.fuzz.model_checking import check_models
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
+from clusterlab.sim import by_hand
 from clusterlab.sim.world import World
 
 BANKS = range(24)
@@ -156,11 +159,17 @@ def synchronous_bank(seed):
     return lossy_bank(seed, delay_max_ms=50)
 
 
+def lossy_fifo_bank(seed):
+    faults = Faults(links="lossy-fifo", failures="none", fault_phase_ms=300)
+    return replace(bank(seed), faults=faults, bounds=Bounds(timers=4, losses=None))
+
+
 @pytest.mark.parametrize(
     ("generate", "seed"),
     [
         *((bank, seed) for seed in BANKS),
         *((generate, seed) for generate in (lossy_bank, synchronous_bank) for seed in BANKS[:9]),
+        *((lossy_fifo_bank, seed) for seed in BANKS[:18:3]),
     ],
 )
 def test_the_searches_agree(generate, seed):
@@ -182,6 +191,53 @@ def test_the_searches_agree(generate, seed):
         else:
             rerun = run_seed(model, seed=run.seed, schedule=shrunk.schedule)
             assert rerun.violation[:2] == shrunk.violation[:2]
+
+
+class Heartbeat(Timer):
+    pass
+
+
+class BeatingBranch(Branch):
+    """Has a timer that does nothing, so that its runs end in a loop instead of a dead end."""
+
+    def on_start(self):
+        super().on_start()
+        self.set_timer(Heartbeat(), 100)
+
+    def on_heartbeat(self, t):
+        self.set_timer(Heartbeat(), 100)
+
+
+@pytest.mark.parametrize("fault_phase_ms", [0, 300])
+@pytest.mark.parametrize("cls", [Branch, BeatingBranch])
+@pytest.mark.parametrize("seed", BANKS[:6])
+def test_the_searches_agree_on_a_count_that_must_be_reached(seed, cls, fault_phase_ms):
+    branches = [cls(**node.configuration()) for node in bank(seed).servers()]
+    final = sum(node.pays * (1 + node.hops) for node in branches)
+    faults = Faults(links="reliable", failures="none", fault_phase_ms=fault_phase_ms)
+    for count in (final - 1, final, final + 1):
+        reached = eventually(
+            "Reached", lambda s, n=count: sum(b.received for b in s.nodes) == n, within_ms=1_000
+        )
+        model = Model(branches, properties=reached, faults=faults)
+        is_met = count == final or (count < final and not fault_phase_ms)
+        assert explore(model, check_determinism=False).ok == is_met
+        assert run_seed(model, seed=0).ok == is_met
+
+
+def test_a_scenario_that_ends_in_a_loss_is_checked():
+    both = always("Both", lambda state: state["b"].received + len(state.messages) == 2)
+    played = play_scenario("nodes a b\ndeliver a b\nlose a b", GREETERS, both)
+    assert played.violation.property == "Both"
+    assert played.trace[-1].kind == "drop"
+
+
+def test_the_losses_in_a_crash_are_judged_together_with_the_crash():
+    world = World(GREETERS)
+    obey(world, Faults(links="reliable"), loss_rates=[1.0])
+    PropertyMonitor(world, [always("Kept", lambda s: len(s.messages) == 2 * ("a" in s.up))])
+    assert world.apply(Kill("a"))
+    assert len(world.trace.of("drop")) == 2
 
 
 def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
@@ -324,7 +380,7 @@ def test_a_duplicated_message_counts_once_as_in_the_model_checker():
     assert counts == {2}
 
 
-@pytest.mark.parametrize("loss", ["crashed receiver", "partition", "drop"])
+@pytest.mark.parametrize("loss", ["crashed receiver", "partition", "drop", "by hand"])
 def test_a_property_is_checked_at_the_moment_at_which_a_message_is_lost(loss):
     world = World(Raft.group(2))
     world.take(world.pending()[0])
@@ -337,7 +393,10 @@ def test_a_property_is_checked_at_the_moment_at_which_a_message_is_lost(loss):
     }
 
     def lose_it():
-        world.apply(faults[loss])
+        if loss == "by hand":
+            by_hand.drop(world, message.src, message.dst)
+        else:
+            world.apply(faults[loss])
         world.advance_to(message.due_ms)
 
     with pytest.raises(ViolationError):

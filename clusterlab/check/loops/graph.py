@@ -15,7 +15,9 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import Property, call_user_code, is_satisfied
+from clusterlab.check.search.dead_ends import is_met_once
 from clusterlab.check.search.evaluator import CachedPredicate
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.node_steps import Trigger
@@ -35,11 +37,6 @@ class Goal(NamedTuple):
 
     prop: Property
     node: int | None = None
-
-    @property
-    def is_met_once(self) -> bool:
-        """Whether it is enough for the goal to hold once after the last fault."""
-        return self.node is None and not self.prop.stays
 
 
 class Label(NamedTuple):
@@ -87,6 +84,7 @@ class GoalGraph:
         tables: TransitionTables,
         properties: Sequence[Property],
         fences: Fences,
+        faults: Faults,
         *,
         early_timers: bool,
         has_clients: bool,
@@ -113,7 +111,11 @@ class GoalGraph:
         self._constraint = fences.constraint
         self._prune = fences.prune and self._predicate(Property("`prune`", "always", fences.prune))
         self._predicates = {prop.name: self._predicate(prop) for prop in properties}
-        self._met_once = sum(1 << n for n, goal in enumerate(self.goals) if goal.is_met_once)
+        self._met_once = sum(
+            1 << index
+            for index, (prop, node) in enumerate(self.goals)
+            if node is None and is_met_once(prop, faults)
+        )
         self._keys: list[int] = []
         """Each packed state, followed by a bit for each goal that an earlier state has met."""
         self._numbers: dict[int, int] = {}
@@ -220,7 +222,7 @@ class GoalGraph:
         """Whether goals that are met in this steady state are met for good."""
         left = self.tables.budgets.remaining(fields[self.tables.node_count + 1])
         return (
-            all(goal.is_met_once for goal in self.goals)
+            self._met_once.bit_count() == len(self.goals)
             and not self._has_clients
             and not any(left.get(kind, 1) for kind in ("crashes", "losses", "duplicates"))
             and not left.get("partitions")

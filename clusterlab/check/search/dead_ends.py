@@ -13,6 +13,7 @@ search. No run is judged once a node has read its clock, which the bounds keep f
 from functools import partial
 from typing import NamedTuple
 
+from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.check.search.rows import Fields, LazyTable
@@ -28,6 +29,15 @@ def searches_whole_runs(model: Model) -> bool:
     return not (is_partial or bounds.after) and bounds.goal is None
 
 
+def is_met_once(prop: Property, faults: Faults) -> bool:
+    """Whether a liveness property is satisfied for good once it has held after the last fault.
+
+    It must hold after the fault phase. The model checker has no clock, so that phase may outlast
+    any number of steps, and a condition that holds only on the way to the end doesn't count.
+    """
+    return not prop.stays and faults.fault_phase_ms == 0
+
+
 def checkable_goals(model: Model) -> list[Property]:
     """Return the liveness properties that a dead end within the model's bounds would violate."""
     if not searches_whole_runs(model) or model.bounds.losses is None:  # such losses aren't counted
@@ -37,8 +47,7 @@ def checkable_goals(model: Model) -> list[Property]:
         for prop in model.properties
         # A subclass or a ghost variable relies on the fuzzer's recovery phase.
         if prop.kind == "eventually" and type(prop) is Property and prop.ghost is None
-        # Without a fault phase, a condition that holds only for a moment is enough.
-        if prop.stays or model.faults.fault_phase_ms > 0
+        if not is_met_once(prop, model.faults)
     ]
 
 

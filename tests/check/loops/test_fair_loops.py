@@ -106,7 +106,7 @@ class Counting(Spinner):
     count: int = volatile(0)
 
     def on_again(self, src, m):
-        self.count += 1
+        self.count = min(self.count + 1, 1_000)
         self.is_done = self.count >= 1_000
         super().on_again(src, m)
 
@@ -186,7 +186,7 @@ def test_a_goal_that_has_to_stay_must_not_come_and_go():
     assert len(explore(model(Blinking("a"), prop=replace(DONE, stays=True))).loop) == 2
 
 
-def test_a_goal_that_has_held_must_hold_again_only_after_a_fault():
+def test_without_a_fault_phase_a_goal_that_has_held_must_hold_again_only_after_a_fault():
     class Fleeting(Spinner):
         starts: int = durable(0)
 
@@ -199,7 +199,8 @@ def test_a_goal_that_has_held_must_hold_again_only_after_a_fault():
             self.is_done = False
             super().on_again(src, m)
 
-    faults = Faults(links="reliable")
+    assert explore(model(Fleeting("a"))).loop
+    faults = Faults(links="reliable", fault_phase_ms=0)
     assert explore(model(Fleeting("a"), faults=faults)).ok
     report = explore(model(Fleeting("a"), faults=faults, crashes=1))
     assert "restart" in [move.kind for move in report.path]
