@@ -166,6 +166,8 @@ def run(options: argparse.Namespace) -> int:
     elif trace is not None and options.save is not None:
         saved = trace.save(options.save / f"{file_name(options.what)}-model.jsonl")
         console.print(f"The trace of the counterexample is in {saved}", markup=False)
+    if report.counterexample is not None and lab is None:
+        console.print(_model_follow_up(options, report), soft_wrap=True, markup=False)
     if is_ok and not is_brief and console.is_terminal:  # the first lines may have scrolled away
         console.print(_colored(verdict_of(report), color), soft_wrap=True)
     if options.json:
@@ -202,6 +204,14 @@ def _follow_up(
     command = _rerun_command(options, failure.seed)
     console.print(f"To rerun only this seed: {command}", soft_wrap=True, markup=False)
     return saved
+
+
+def _model_follow_up(options: argparse.Namespace, report: "FuzzReport") -> str:
+    """Explain the model checker's counterexample, which has no seed, or say how to get that."""
+    if options.shrink:
+        found = report.diagnose()
+        return f"\n{found.summary}\n\n{found.body}"
+    return "To find the cause: run the same command with --shrink"
 
 
 def _verdict(report: "FuzzReport", lab: "LabFinding | None", *, is_brief: bool) -> tuple[str, str]:

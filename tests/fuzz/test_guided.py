@@ -23,7 +23,7 @@ from clusterlab import (
 from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.cli import FAILED, USAGE
+from clusterlab.cli import FAILED, USAGE, main
 from clusterlab.core.faults import Kill, Partition, Restart, Skew
 from clusterlab.fuzz import shrink_run
 from clusterlab.fuzz.builtin_models.workloads import store_clients
@@ -160,12 +160,19 @@ def greeters(**options):
 
 
 NOT_BOTH = always("NotBoth", lambda state: not all(node.greeted for node in state.nodes))
+GREETINGS = Model(greeters, properties=(NOT_BOTH,), faults=Faults(fault_phase_ms=100))
+
+
+def test_the_command_diagnoses_a_violation_that_has_no_seed(capsys):
+    words = ["check", f"{__name__}:GREETINGS", "--runs", "2", "--workers", "1"]
+    assert main(words) == FAILED
+    assert "To find the cause: run the same command with --shrink" in capsys.readouterr().out
+    assert main([*words, "--shrink"]) == FAILED
+    assert "self.greeted = True" in capsys.readouterr().out
 
 
 def test_the_model_checker_reports_a_violation_that_fuzzing_missed():
-    report = deep_search(
-        Model(greeters, properties=(NOT_BOTH,), faults=Faults(fault_phase_ms=100)), runs=2
-    )
+    report = deep_search(GREETINGS, runs=2)
     assert (report.ok, report.violations, report.property) == (False, [], "NotBoth")
     assert str(report).startswith("VIOLATED in a bounded model")
     assert report.as_json()["counterexample"]
