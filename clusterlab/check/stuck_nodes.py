@@ -1,68 +1,131 @@
-"""Finds the nodes that keep a liveness property from holding."""
+"""Finds what keeps a liveness property from holding: some nodes, or a step that made it false.
 
-from collections.abc import Collection, Mapping
+A node counts as stuck only if it is behind. The property must hold without it, or with a peer's
+state in its place, and must not hold with a state that the node itself has left.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import combinations, islice
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.properties import Property, call_user_code
 from clusterlab.check.serving import Served
-from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.errors import ClusterlabError, is_built_in
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
-from clusterlab.core.values import equal
+from clusterlab.replay.diagnosing.stalls import Obstacle
+from clusterlab.replay.steps import RecordedStep, recorded_steps
 from clusterlab.sim.world import World
 
 SUBSETS_MAX = 200
 
+type Nodes = Mapping[NodeId, Node]
+type Reads = dict[tuple[NodeId, str], Any]
+
+
+def unexamined(prop: Property) -> Obstacle:
+    """Return what is known without the nodes' states: whether the explanation names stuck nodes."""
+    return Obstacle(None if isinstance(prop, Served) or is_built_in(prop.predicate) else ())
+
+
+def find_obstacle(prop: Property, nodes: Nodes, up: Collection[NodeId], trace: Trace) -> Obstacle:
+    """Explain why a property is unmet at the end of a trace, where these nodes are up."""
+    if prop.ghost is not None or isinstance(prop, Served):  # these depend on the past
+        return unexamined(prop)
+    if is_built_in(prop.predicate):
+        return Obstacle(stuck_nodes(prop, nodes, up) or None)
+    steps = recorded_steps(trace, trace.nodes)
+    stuck = stuck_nodes(prop, nodes, up, steps)
+    fields = tuple(dict.fromkeys(field for _, field in _reads(prop, nodes, up)))
+    return Obstacle(stuck, None if stuck else _lapse(prop, nodes, up, steps), fields)
+
+
+def record_obstacle(trace: Trace, prop: Property, world: World) -> None:
+    """Store in a trace why a property is unmet in the world at its end, for its loop's story."""
+    nodes = {name: world.node(name) for name in world.hosts}
+    up = [name for name in nodes if not world.is_down(name)]
+    trace.meta["obstacle"] = find_obstacle(prop, nodes, up, trace)._asdict()
+
 
 def stuck_nodes(
-    prop: Property, nodes: Mapping[NodeId, Node], up: Collection[NodeId]
+    prop: Property, nodes: Nodes, up: Collection[NodeId], steps: Sequence[RecordedStep] = ()
 ) -> tuple[NodeId, ...]:
-    """Return the fewest running nodes without which an unmet property would hold.
+    """Return the running nodes that are behind, given the steps that led to their states.
 
-    If there are several such sets, their nodes are all returned. The result is empty if the fields
-    don't single out any node, as when a cluster has no leader.
+    The result is empty if the fields don't single out any node, as when a cluster has no leader.
     """
-    if prop.ghost is not None or isinstance(prop, Served):
-        return ()  # these depend on the past, and their explanations name the nodes
     running = [name for name in nodes if name in up]
-    for count in range(1, len(running)):
-        subsets = islice(combinations(running, count), SUBSETS_MAX)
-        if found := [subset for subset in subsets if _holds_without(subset, prop, nodes, up)]:
-            return tuple(dict.fromkeys(name for subset in found for name in subset))
-    return _last_read(prop, nodes, up)
 
+    def is_behind(name: NodeId, others: Nodes) -> bool:
+        return not any(_holds(prop, {**others, name: old}, up) for old in _past(name, steps))
 
-def record_stuck_node(trace: Trace, prop: Property, world: World) -> None:
-    """Store in a trace which node is stuck in the world at its end, for the story of its loop."""
-    nodes = {name: world.node(name) for name in world.hosts}
-    for name in stuck_nodes(prop, nodes, [name for name in nodes if not world.is_down(name)])[:1]:
-        trace.meta["stuck"] = name
-
-
-def _holds_without(
-    absent: Collection[NodeId], prop: Property, nodes: Mapping[NodeId, Node], up: Collection[NodeId]
-) -> bool:
-    views = {name: NodeView(node) for name, node in nodes.items() if name not in absent}
-    return _evaluate(prop, views, up) is True
-
-
-def _last_read(
-    prop: Property, nodes: Mapping[NodeId, Node], up: Collection[NodeId]
-) -> tuple[NodeId, ...]:
-    """Return the node at which a predicate that looks nodes up by name gave up.
-
-    A predicate that has read the same values everywhere was looking for any node.
-    """
-    read: dict[tuple[NodeId, str], Any] = {}
-    views: dict[NodeId, NodeView] = {name: RecordingView(one, read) for name, one in nodes.items()}
-    if _evaluate(prop, views, up) is not False or not read:
+    for change in (_without, _with_peers):
+        for count in range(1, len(running)):
+            repairs = {
+                subset: changed
+                for subset in islice(combinations(running, count), SUBSETS_MAX)
+                for changed in change(subset, nodes)
+                if _holds(prop, changed, up)
+            }
+            if repairs:
+                found = [s for s in repairs if all(is_behind(name, repairs[s]) for name in s)]
+                return found[0] if len(found) == 1 else ()
+    read = list(_reads(prop, nodes, up))
+    if not read or _evaluate(prop, _views(nodes), up) is None:
         return ()
-    (name, field), value = next(reversed(read.items()))
-    others = [other for (node, key), other in read.items() if key == field and node != name]
-    is_like_others = any(equal(other, value) for other in others)
-    return (name,) if name in up and not is_like_others else ()
+    # A predicate that looks nodes up by name gives up at the one that it reads last.
+    name, field = read[-1]
+    is_only_owner = [key for _, key in read].count(field) == 1
+    return (name,) if name in up and is_only_owner and is_behind(name, nodes) else ()
+
+
+def _without(subset: Collection[NodeId], nodes: Nodes) -> Iterator[Nodes]:
+    yield {name: node for name, node in nodes.items() if name not in subset}
+
+
+def _with_peers(subset: Collection[NodeId], nodes: Nodes) -> Iterator[Nodes]:
+    """Yield the clusters in which some nodes have the state of another node of their class."""
+    for name, peer in nodes.items():
+        if name not in subset and all(type(nodes[one]) is type(peer) for one in subset):
+            yield {**nodes, **dict.fromkeys(subset, peer)}
+
+
+def _past(name: NodeId, steps: Sequence[RecordedStep]) -> Iterator[Node]:
+    """Yield the states that a node has left since it last started, the latest first."""
+    for step in (step for step in reversed(steps) if step.node == name):
+        if step.changed:
+            yield step.before
+        if step.event.kind == "restart":
+            return
+
+
+def _lapse(
+    prop: Property, nodes: Nodes, up: Collection[NodeId], steps: Sequence[RecordedStep]
+) -> int | None:
+    """Return the event of the step that last made the property false, if it ever held."""
+    earlier = dict(nodes)
+    for step in reversed(steps):
+        if step.crashes or step.event.kind == "restart" or not step.number:
+            return None  # until then, other nodes were up, or some hadn't started
+        earlier[step.node] = step.before
+        if step.changed and _holds(prop, earlier, up):
+            return step.event.seq
+    return None
+
+
+def _reads(prop: Property, nodes: Nodes, up: Collection[NodeId]) -> Reads:
+    read: Reads = {}
+    _evaluate(prop, {name: RecordingView(node, read) for name, node in nodes.items()}, up)
+    return read
+
+
+def _views(nodes: Nodes) -> dict[NodeId, NodeView]:
+    return {name: NodeView(node) for name, node in nodes.items()}
+
+
+def _holds(prop: Property, nodes: Nodes, up: Collection[NodeId]) -> bool:
+    return _evaluate(prop, _views(nodes), up) is True
 
 
 def _evaluate(prop: Property, views: Mapping[NodeId, NodeView], up: Collection[NodeId]) -> Any:

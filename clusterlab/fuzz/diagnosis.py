@@ -19,7 +19,7 @@ from clusterlab.core.faults import DropMessage, MessageFault, Schedule
 from clusterlab.core.history import History, Operation
 from clusterlab.core.node import Node
 from clusterlab.core.spec import Spec
-from clusterlab.core.trace import FAULT_KINDS, Trace
+from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.core.values import canonical_key
 from clusterlab.fuzz.base_class import departures, departures_in_stall
 from clusterlab.fuzz.guided.seeds import is_loop_seed
@@ -34,6 +34,7 @@ from clusterlab.histories.verdict import Verdict
 from clusterlab.replay.changes import abbreviate, fields_of
 from clusterlab.replay.diagnosing.clues import Clue, wrong_reply
 from clusterlab.replay.diagnosing.diagnosis import (
+    FAULTS_MAX,
     Diagnosis,
     diagnose_stall,
     diagnose_trace,
@@ -130,10 +131,8 @@ def diagnose_shrunk(
         if runs_programs(model):
             return replace(_diagnose_program(model, run, shrunk, faults[:-1]), command=command)
         if any(prop.name == name and prop.kind != "eventually" for prop in model.properties):
-            # A lease ran out or a message was lost between two steps, so no step is a suspect.
-            end = f"The violation occurs at {shrunk.end_ms:.0f} ms."
-            text = "\n".join([*faults[:-1], *_last_network_fault(shrunk.trace), end])
-            return Diagnosis(summary_of(name, explanation), (), text, shrunk.trace, ())
+            found = _diagnose_whole_run(shrunk, nodes, faults[:-1], is_consensus=is_consensus)
+            return replace(found, command=command)
         diagnosis = diagnose_stall(
             shrunk.trace,
             nodes,
@@ -148,6 +147,24 @@ def diagnose_shrunk(
     found = diagnose_counterexample(shrunk, nodes, model.spec, run.seed, is_consensus=is_consensus)
     test = find_copy_test(model, shrunk.property, shrunk.trace, shrunk.nodes)
     return replace(with_copy_test(found, test), command=command)
+
+
+def _diagnose_whole_run(
+    shrunk: ShrunkSchedule, nodes: Sequence[Node], faults: list[str], *, is_consensus: bool
+) -> Diagnosis:
+    """Explain a safety violation that depends on the run's times, losses or duplicates."""
+    if len(faults) > FAULTS_MAX + 2:
+        earlier = f"  ({len(faults) - FAULTS_MAX - 1} earlier lines)"
+        faults = [faults[0], earlier, *faults[-FAULTS_MAX:]]
+    return diagnose_trace(
+        shrunk.trace,
+        nodes,
+        summary_of(shrunk.property, shrunk.violation.explanation),
+        title=f"The run, up to the violation at {shrunk.end_ms:.0f} ms",
+        is_consensus=is_consensus,
+        evidence=lambda _: ([], faults),
+        shows_network=True,
+    )
 
 
 def _diagnose_program(
@@ -270,17 +287,6 @@ def _fault_lines(schedule: Schedule) -> Iterator[str]:
         yield f"{at_ms:>8.0f} ms  {', '.join(texts[:2] if more else texts)}{more}"
 
 
-def _last_network_fault(trace: Trace) -> Iterator[str]:
-    """Describe the last message that was lost or duplicated, which a property may have counted."""
-    for event in trace.of("drop", "duplicate")[-1:]:
-        if event.kind == "drop":
-            what = f"{abbreviate(event.data['msg'])} from {event.data['src']} to {event.node}"
-            yield f"The last message to be lost was {what}, at {event.at_ms:.0f} ms."
-        elif event.kind == "duplicate":
-            what = f"{abbreviate(event.data['msg'])} from {event.node} to {event.data['dst']}"
-            yield f"The last message to be duplicated was {what}, at {event.at_ms:.0f} ms."
-
-
 def _affects_one_message(fault: object) -> bool:
     return isinstance(fault, MessageFault)
 
@@ -305,8 +311,8 @@ def full_report(model: Model, seed: int, diagnosis: Diagnosis) -> Iterator[str]:
     else:
         nodes = runner_for(model).nodes(seed)
         steps = recorded_steps(diagnosis.trace, nodes)
-        losses = diagnosis.trace.of("drop")
-        yield from walkthrough(steps, nodes, diagnosis.clues, len(steps), losses=losses)
+        network = diagnosis.trace.of("drop", "duplicate")
+        yield from walkthrough(steps, nodes, diagnosis.clues, len(steps), network=network)
     yield f"\n{replace(diagnosis, body=diagnosis.full_body or diagnosis.body)}"
 
 

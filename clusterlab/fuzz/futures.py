@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from math import inf
 
 from clusterlab.check.model.model import Model
-from clusterlab.check.stuck_nodes import stuck_nodes
+from clusterlab.check.stuck_nodes import find_obstacle, unexamined
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Schedule
 from clusterlab.fuzz.crashes import remains_of
@@ -37,25 +37,26 @@ def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> C
         name: The liveness property that the run violates.
         steps_max: The limit on the steps in all futures. If it is reached, no moment is reported.
     """
+    prop = next(prop for prop in model.properties if prop.name == name)
     if run.events / EVENTS_PER_STEP > steps_max or "loop_from" in run.trace.meta:
-        return Cause()
+        return Cause(unexamined(prop))
     runner = runner_for(model)
     for schedule in (run.schedule, None):  # the times of faults don't reproduce every guided run
         repeated = Future(runner, run.seed, schedule, inf, 0)
         if repeated.run().violations == run.violations and (world := repeated.world) is not None:
             break
     else:
-        return Cause()
-    prop = next(prop for prop in model.properties if prop.name == name)
+        return Cause(unexamined(prop))
     nodes = {host.id: remains_of(host, model.faults) for host in world.hosts.values()}
-    stuck = stuck_nodes(prop, nodes, [node for node in nodes if not world.is_down(node)])
+    up = [node for node in nodes if not world.is_down(node)]
+    obstacle = find_obstacle(prop, nodes, up, run.trace)
     assert repeated.monitor is not None
     (unmet,) = repeated.monitor.liveness_violations([prop], world.now_ms)
     try:
         turn_ms = _Search(model, run, schedule, name, steps_max).turning_point()
     except _UndecidedError, ScenarioError:  # a property may raise in a state that the run lacks
         turn_ms = None
-    return Cause(stuck, turn_ms, 0 if turn_ms is None else FUTURES, unmet.explanation)
+    return Cause(obstacle, turn_ms, 0 if turn_ms is None else FUTURES, unmet.explanation)
 
 
 class _UndecidedError(Exception):

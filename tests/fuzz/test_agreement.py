@@ -252,13 +252,29 @@ def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
     )
     run = run_seed(model, seed=0, schedule=[(0, Link("a", "b", loss=1))])
     assert explore(model).explanation == run.violation.explanation == "money is missing"
-    assert "The last message to be lost was Transfer(amount=5" in str(diagnose(model, run))
+    assert "from a to b is lost" in str(diagnose(model, run))
+    assert "self.send(self.peer, Transfer(m.operation.amount, 0))" in str(diagnose(model, run))
     for text in (
         explore(model).diagnose().counterexample,
         "\n".join(full_report(model, 0, diagnose(model, run))),
     ):
         assert "sends Transfer to b" in text
         assert "- Transfer(amount=5, hops=0) from a to b is lost" in text
+
+
+def test_a_full_report_shows_a_duplicate_and_the_messages_that_are_still_in_flight():
+    once = always("Once", lambda s: sum(n.received for n in s.nodes) + len(s.messages) <= 2)
+    model = Model(GREETERS, properties=once)
+    first = World(GREETERS).in_flight()[0].seq
+    run = run_seed(model, seed=0, schedule=[(0, DuplicateMessage(first))])
+    steps = "\n".join(full_report(model, 0, diagnose(model, run))).partition("\n\n")[0]
+    assert "from a to b is duplicated" in steps
+    assert "from a (one copy of a duplicated message)" in steps
+
+    model = depositors(properties=always("Quiet", lambda state: len(state.messages) < 1))
+    assert "sends Transfer" in "\n".join(
+        full_report(model, 0, diagnose(model, run_seed(model, seed=0)))
+    )
 
 
 class Greeter(Node):

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusterlab import Faults, Model, Node, Trace, eventually, explore, volatile
+from clusterlab import Faults, Message, Model, Node, Timer, Trace, eventually, explore, volatile
 from clusterlab.check.stuck_nodes import stuck_nodes
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.exercises import FuzzCheck
@@ -88,7 +88,7 @@ def test_no_moment_is_claimed_beyond_the_limit_on_steps():
     run = failing_run(model)
     cause = cause_of_stall(model, run, "AllDelivered", steps_max=run.events)
     assert (cause.turn_ms, cause.futures) == (None, 0)
-    assert cause.stuck
+    assert cause.obstacle.stuck
 
 
 def test_a_loss_in_a_network_that_is_always_lossy_is_found():
@@ -120,9 +120,59 @@ class Worker(Node):
         (lambda state: all(node.is_done for node in state.nodes), ("b", "c")),
         (lambda state: state["a"].is_done and state["c"].is_done, ("c",)),
         (lambda state: state["b"].is_done or state["c"].is_done, ()),
+        (lambda state: sum(node.is_done for node in reversed(state.nodes)) == 3, ("b", "c")),
+        (lambda state: sum(node.is_done for node in reversed(state.nodes)) == 4, ()),
     ],
 )
 def test_the_stuck_nodes_follow_from_what_the_property_reads(predicate, stuck):
     nodes = {name: Worker(name) for name in "abc"}
     vars(nodes["a"])["is_done"] = True
     assert stuck_nodes(eventually("Done", predicate), nodes, "abc") == stuck
+
+
+class Bid(Message):
+    score: int
+
+
+class Tick(Timer):
+    pass
+
+
+class Bidder(Node):
+    """Leads unless another bid is higher, so a tie gives two leaders."""
+
+    score: int
+    bids: dict = volatile({})
+    leads: bool = volatile(False)
+
+    def on_start(self):
+        self.broadcast(Bid(self.score), [name for name in "abc" if name != self.id])
+
+    def on_bid(self, src, m):
+        self.bids[src] = m.score
+        self.leads = len(self.bids) == 2 and self.score >= max(self.bids.values())
+
+
+class TickingBidder(Bidder):
+    def on_start(self):
+        super().on_start()
+        self.on_tick(Tick())
+
+    def on_tick(self, t):
+        self.set_timer(t, 100)
+
+
+@pytest.mark.parametrize("cls", [Bidder, TickingBidder])
+@pytest.mark.parametrize("reason", [False, "a isn't the only leader"])
+def test_a_count_that_overshoots_is_blamed_on_its_step_and_not_on_a_stuck_node(cls, reason):
+    one = eventually("One", lambda s: sum(n.leads for n in s.nodes) == 1 or reason, within_ms=600)
+    nodes = [cls("a", score=5), cls("b", score=5), cls("c", score=1)]
+    faults = Faults(links="reliable", failures="none", fault_phase_ms=100)
+    model = Model(nodes, properties=one, faults=faults)
+    loops = [explore(model).diagnose()] if cls is TickingBidder else []
+    for found in (explained(model)[1], *loops):
+        assert "stuck" not in found.body
+        assert "deadlock" not in found.body
+        story = " ".join(found.body.split())
+        assert "leads from False to True and sends nothing. The property held before" in story
+        assert "leads" in found.step().changed

@@ -25,7 +25,7 @@ from clusterlab.check.search.counterexample import ScriptedRun
 from clusterlab.check.search.dead_ends import searches_whole_runs
 from clusterlab.check.search.moves import Move, crashes_among
 from clusterlab.check.search.report import Progress, ProgressReporter, Report
-from clusterlab.check.stuck_nodes import record_stuck_node
+from clusterlab.check.stuck_nodes import record_obstacle
 from clusterlab.check.verdict import Evidence
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import LimitReached
@@ -178,7 +178,7 @@ class LoopSearch(NamedTuple):
         if loop.moves:
             run.world.trace.meta["loop_from"] = len(trace)
             trace = run.run_moves((), loop.moves)
-            record_stuck_node(trace, loop.goal.prop, run.world)
+            record_obstacle(trace, loop.goal.prop, run.world)
         return trace
 
 

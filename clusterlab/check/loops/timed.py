@@ -25,7 +25,7 @@ from clusterlab.check.model.model import Model
 from clusterlab.check.properties import Property
 from clusterlab.check.search.counterexample import apply_move
 from clusterlab.check.search.moves import Move
-from clusterlab.check.stuck_nodes import record_stuck_node
+from clusterlab.check.stuck_nodes import record_obstacle
 from clusterlab.core.delays import Distribution
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import Link, Pause, Range
@@ -178,7 +178,7 @@ def trace_of(world: World, loop_from: int, prop: Property) -> Trace:
             delay_ms = arrivals_ms[event.seq] - event.at_ms
             trace.events[event.seq] = event._replace(data={**event.data, "delay_ms": delay_ms})
     trace.meta["loop_from"] = loop_from
-    record_stuck_node(trace, prop, world)
+    record_obstacle(trace, prop, world)
     return trace
 
 

@@ -206,7 +206,7 @@ class Report(Result):
             self.nodes,
             summary,
             title="Shortest counterexample",
-            shows_losses=any(move.kind == "drop" for move in self.path),
+            shows_network=any(move.kind == "drop" for move in self.path),
         )
 
     def require(self) -> None:

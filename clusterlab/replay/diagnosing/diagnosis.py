@@ -12,6 +12,7 @@ from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.trace import Trace
+from clusterlab.core.trace_events import AnyEvent
 from clusterlab.replay.diagnosing.clues import (
     Clue,
     exceptions,
@@ -158,7 +159,7 @@ def diagnose_trace(
     title: str = "Counterexample",
     is_consensus: bool = False,
     evidence: Callable[[Sequence[RecordedStep]], tuple[list[Clue], list[str]]] | None = None,
-    shows_losses: bool = False,
+    shows_network: bool = False,
 ) -> Diagnosis:
     """Explain a run that ends in a safety violation. The shorter the run, the better the report.
 
@@ -169,7 +170,7 @@ def diagnose_trace(
         title: The heading of the list of steps.
         is_consensus: Whether the nodes must wait for majorities, and keep their logs on disk.
         evidence: A function that returns the caller's own clues, and lines to show above the run.
-        shows_losses: Whether the violation depends on lost messages, which the steps then include.
+        shows_network: Whether the steps include every message, loss and duplication.
     """
     steps = recorded_steps(trace, nodes)
     own, preface = evidence(steps) if evidence else ([], [])
@@ -182,17 +183,17 @@ def diagnose_trace(
     others = sorted(kinds.values(), key=lambda s: (not s.writes_to_disk, not s.changed, -s.number))
     others = [step for step in others if brief_changes(step) or step.message is not None]
     restarts = [step for step in steps if step.event.kind == "restart"]
-    losses = trace.of("drop") if shows_losses else []
-    if losses and steps and losses[-1].seq > steps[-1].event.seq:
-        clues += own  # the violation follows the loss, and not the last step
+    network = trace.of("drop", "duplicate") if shows_network else None
+    if network and steps and network[-1].seq > steps[-1].event.seq:
+        clues += [*own, *_sender_of(network[-1], steps)]  # the last step isn't the last event
     else:
         clues += own or [*map(_last_step, steps[-1:]), *_earlier_decisions(steps)[-1:]]
     clues += map(Clue, [*restarts[-1:], *others])
     suspect, code = _code(clues, min(CODE_LINES, BODY_LINES - OUTLINE_LINES_MIN - len(preface) - 5))
     shown = {clue.step.number: clue for clue in code}
     room = BODY_LINES - len(preface) - sum(map(len, code.values())) - 5
-    run = [f"{title}:", *outline(steps, nodes, shown, room, losses=losses[-FAULTS_MAX:])]
-    whole = [*preface, f"{title}:", *walkthrough(steps, nodes, shown, losses=losses)]
+    run = [f"{title}:", *outline(steps, nodes, shown, room, network=(network or [])[-FAULTS_MAX:])]
+    whole = [*preface, f"{title}:", *walkthrough(steps, nodes, shown, network=network)]
     found = _diagnosis(summary, trace, steps, suspect, code, (preface, run), whole)
     return replace(found, preface=preface)
 
@@ -276,6 +277,13 @@ def _last_step(step: RecordedStep) -> Clue:
     fields = fields_determining(step.before, step.after, lambda r: (r.role, r.epoch))
     fields = fields or frozenset(step.changed)
     return Clue(step, "The violation is detected after this step", False, fields or None)
+
+
+def _sender_of(event: AnyEvent, steps: Sequence[RecordedStep]) -> list[Clue]:
+    """Return the step that sent a message which is then lost or duplicated."""
+    fate = "lost" if event.kind == "drop" else "duplicated"
+    senders = (step for step in steps if any(sent.seq == event.cause for sent in step.outputs))
+    return [Clue(step, f"This step sends the last message to be {fate}") for step in senders]
 
 
 def _earlier_decisions(steps: Sequence[RecordedStep]) -> list[Clue]:

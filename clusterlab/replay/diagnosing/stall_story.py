@@ -17,6 +17,7 @@ from clusterlab.replay.steps import RecordedStep, lost_fields
 from clusterlab.replay.story import Sentence, Story, describe_input
 
 MESSAGE_MIN, MESSAGE_MAX, NAMES_MAX = 60, 90, 3
+LAPSE = "The property held before this step, but not after it."
 
 
 class StallSummary(NamedTuple):
@@ -43,9 +44,13 @@ class StallStory:
         self._stall = stall
         lines = {step.event.seq: self._step_line(step) for step in stall.way_in}
         lines |= {event.seq: self._event_line(event) for event in stall.few_faults}
+        if stall.lapse is not None:
+            line = self._step_line(stall.lapse)
+            lines[line.seq] = line._replace(text=f"{line.text} {LAPSE}")
         if stall.turn is not None:
             line = self._event_line(stall.turn)
-            lines[line.seq] = line._replace(text=f"{line.text} {self._futures()}")
+            text = lines.get(line.seq, line).text
+            lines[line.seq] = line._replace(text=f"{text} {self._futures()}")
         self._way_in = sorted(lines.values())
         self._loop = [self._step_line(step) for step in stall.loop]
 
@@ -61,7 +66,9 @@ class StallStory:
         """Yield the story for a report, with the numbers of its steps."""
         stuck = self._stall.stuck
         if self._way_in:
-            yield f"How {stuck} gets stuck:" if stuck else "How the run gets stuck:"
+            has_lapsed = self._stall.lapse is not None
+            how = "the property stops holding" if has_lapsed else f"{stuck or 'the run'} gets stuck"
+            yield f"How {how}:"
             yield from _numbered(self._way_in)
         if self._loop:
             yield f"{f'{stuck} is stuck. ' if stuck and not self._way_in else ''}{self._repeats()}:"
@@ -132,12 +139,14 @@ class StallStory:
     def _outcome(self) -> Iterator[str]:
         stall = self._stall
         if stall.is_deadlock:
-            yield "This is a deadlock: no message is in flight, and no timer is set."
+            verdict = "This is a deadlock" if stall.lapse is None else "Nothing more can happen"
+            yield f"{verdict}: no message is in flight, and no timer is set."
         elif stall.stuck and stall.is_left_alone:
             yield f"{stall.stuck} has no timer, and the other nodes send it nothing."
         if stall.cause.turn_ms == BEFORE_THE_RUN:
             futures = pluralize(stall.cause.futures, "run")
-            yield f"No temporary fault is to blame: none of {futures} without them finishes either."
+            ends = "finishes" if stall.lapse is None else "satisfies the property"
+            yield f"No temporary fault is to blame: none of {futures} without them {ends} either."
 
     def _ending(self, subject: str | None, *, has_values: bool = False) -> str:
         """Say what the stuck node keeps doing, or else all nodes."""
@@ -180,7 +189,8 @@ class StallStory:
         stuck = self._stall.stuck
         is_restart = step.event.kind == "restart"
         if not is_restart and stuck in (None, step.node, step.src):
-            yield from (truncate(change, MESSAGE_MAX // 2) for change in brief_changes(step)[:1])
+            changes = brief_changes(step, first=self._stall.obstacle.fields)
+            yield from (truncate(change, MESSAGE_MAX // 2) for change in changes[:1])
         receivers: dict[str, list[NodeId]] = defaultdict(list)
         is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
         for data in step.sends:

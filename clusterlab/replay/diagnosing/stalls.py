@@ -44,11 +44,21 @@ FEW_FAULTS = 3
 BEFORE_THE_RUN = -1.0
 
 
+class Obstacle(NamedTuple):
+    """What keeps a liveness property from holding, as far as its predicate shows."""
+
+    stuck: Sequence[NodeId] | None = None
+    """The nodes that are known to be behind, or None if the explanation names them."""
+    lapse: int | None = None
+    """If the property held earlier and no node is behind, the event that made it false."""
+    fields: Sequence[str] = ()
+    """The fields that the property reads."""
+
+
 class Cause(NamedTuple):
     """What a search has established about a stall, beyond its trace."""
 
-    stuck: tuple[NodeId, ...] = ()
-    """The nodes that keep the property from holding, if their fields show that."""
+    obstacle: Obstacle = Obstacle()
     turn_ms: float | None = None
     """The moment after which no future finished, or `BEFORE_THE_RUN`."""
     futures: int = 0
@@ -62,7 +72,7 @@ class Stall:
 
     Args:
         trace: The run. If a search has found a loop in it, `meta["loop_from"]` is the first event
-            of the loop's last repetition. `meta["stuck"]` may name the stuck node.
+            of the loop's last repetition. `meta["obstacle"]` may hold the fields of an `Obstacle`.
         nodes: All servers and clients in their initial state.
         end_ms: The time at which the run ended.
         explanation: What is still missing at the end.
@@ -78,6 +88,8 @@ class Stall:
         cause: Cause = Cause(),  # noqa: B008 - immutable
     ) -> None:
         self.whole_trace, self.cause = trace, cause
+        stored = trace.meta.get("obstacle")
+        self.obstacle = cause.obstacle if stored is None else Obstacle(**stored)
         self._explanation = cause.missing or explanation
         self.trace, self.end_ms = until_stuck(trace, end_ms)
         """The part of the run that is examined."""
@@ -142,18 +154,21 @@ class Stall:
     @cached_property
     def stuck(self) -> NodeId | None:
         """The node that the story is about, or None if the whole cluster is stuck."""
-        if "stuck" in self.trace.meta:
-            return str(self.trace.meta["stuck"])
         running = [name for name, step in self.last.items() if not step.crashes]
         named = [name for name in nodes_named_in(self._explanation, self.trace) if name in running]
-        if not self.cause.stuck:
+        if (stuck := self.obstacle.stuck) is None:
             kind = type(self.last[named[0]].after) if named else None
             peers = {name for name in running if type(self.last[name].after) is kind}
             is_about_all = len(peers) > 1 and peers <= {*named} - self.clients
             return named[0] if named and not is_about_all else None
         hit = {name for event in self._last_moment for name in _ends_of(event)}
-        order = [*named, *self.cause.stuck]
-        return min(self.cause.stuck, key=lambda name: (name not in hit, order.index(name)))
+        order = [*named, *stuck]
+        return min(stuck, key=lambda name: (name not in hit, order.index(name)), default=None)
+
+    @cached_property
+    def lapse(self) -> RecordedStep | None:
+        """The step that made the property false, if it held earlier and no node is stuck."""
+        return next((step for step in self.steps if step.event.seq == self.obstacle.lapse), None)
 
     @cached_property
     def turn(self) -> AnyEvent | None:
@@ -285,8 +300,8 @@ class Stall:
     def marked_trace(self) -> Trace:
         """Return the part of the run that the story covers, with the stuck node and the loop."""
         trace = self.trace.prefix(len(self.trace))
-        if self.stuck is not None:
-            trace.meta["stuck"] = self.stuck
+        stuck = () if self.stuck is None else (self.stuck,)
+        trace.meta["obstacle"] = self.obstacle._replace(stuck=stuck)._asdict()
         if self.loop:
             trace.meta.setdefault("loop_from", self.loop[0].event.seq)
         return trace
@@ -301,6 +316,10 @@ class Stall:
         main = self._around_turn(before)
         start = -1 if self.turn is None else self.turn.seq
         later = [s for s in before if s.event.seq > start and s.input and s not in main]
+        if self.lapse is not None:
+            counted = [step for step in before if {*step.changed} & {*self.obstacle.fields}]
+            steps = {*main, *counted[-WAY_IN_STEPS_MAX:], self.lapse}
+            return sorted(steps, key=lambda step: step.number)
         if self.stuck is None and not self.is_deadlock:
             return main  # nothing singles out any other step
         count = WAY_IN_STEPS_MAX + (0 if self.loop else 1) - len(main)
@@ -457,6 +476,8 @@ class Stall:
 
     def clues(self) -> Iterator[Clue]:
         """Yield the steps whose code is worth reading, the most promising first."""
+        if self.lapse is not None:
+            yield Clue(self.lapse, "This step makes the property false")
         yield from self._overrides()
         if not self._is_local:
             general = list(self._general_clues())

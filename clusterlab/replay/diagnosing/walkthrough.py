@@ -37,31 +37,28 @@ def walkthrough(
     key_steps: Collection[int],
     steps_max: int = WHOLE_STEPS_MAX,
     *,
-    losses: Sequence[AnyEvent] = (),
+    network: Sequence[AnyEvent] | None = None,
 ) -> Iterator[str]:
     """Describe the steps, and draw the logs after the first of the `key_steps` and at the end.
 
-    The `losses` are the "drop" events to show among the steps.
+    `network` has the "drop" and "duplicate" events to show among the steps. Without it, the
+    messages that never arrive are left out as well.
     """
     diagrams, latest = LogDiagrams(), dict[NodeId, RecordedStep]()
-    delivered = {(step.origin, step.node, step.message) for step in steps}
-    senders = {event.seq: step for step in steps for event in step.outputs} if losses else {}
-    for loss in losses:
-        assert loss.kind == "drop"
-        delivered.add((senders.get(loss.cause or -1), loss.node or "", loss.data["msg"]))
-    shown = set(landmarks(steps, key_steps, steps_max))
-    for step in _in_order(steps, losses):
+    delivered = {(s.origin, s.node, s.message) for s in steps} if network is None else None
+    shown, copied = set(landmarks(steps, key_steps, steps_max)), _copied(network or ())
+    for step in _in_order(steps, network or ()):
         if not isinstance(step, RecordedStep):
-            yield _loss_title(step, CHANGE_MAX)
+            yield _network_title(step, CHANGE_MAX)
             continue
         latest[step.node] = step
         if step in shown:
-            yield _title(step, CHANGE_MAX)
+            yield _title(step, CHANGE_MAX, copied)
             yield from (f"         {line}" for line in _consequences(step, delivered))
             if step.number in list(key_steps)[:1] or step is steps[-1]:
                 title = f"Logs after step {step.number}:"
                 yield from log_diagram(diagrams, nodes, latest.values(), title)
-    if not shown and not losses:
+    if not shown and not network:
         yield "The violation occurs as the nodes start."
     yield from diagrams.legend()
 
@@ -72,40 +69,49 @@ def outline(
     key_steps: Collection[int],
     lines_max: int,
     *,
-    losses: Sequence[AnyEvent] = (),
+    network: Sequence[AnyEvent] = (),
 ) -> Iterator[str]:
     """Describe the main steps in one line each, and draw the final logs if there is room."""
     logs = log_diagram(LogDiagrams(), nodes, {s.node: s for s in steps}.values(), LOGS_TITLE)
     logs = logs if len(logs) <= lines_max / 2 else []
     count = sum(step.number > 0 for step in steps)
-    room = lines_max - len(logs) - len(losses)
+    room = lines_max - len(logs) - len(network)
     shown = landmarks(steps, key_steps, room - (count > room))
-    for step in _in_order(shown, losses):
+    for step in _in_order(shown, network):
         if not isinstance(step, RecordedStep):
-            yield truncate(_loss_title(step, 45), WIDTH)
+            yield truncate(_network_title(step, 45), WIDTH)
             continue
         effects = _new_values(step) or [f"sends {type(d['msg']).__name__}" for d in step.sends[:1]]
         effects = [f"loses {', '.join(lost)}"] if (lost := lost_fields(step)) else effects
         effects += ["crashes"] if step.crashes and step.input is not None else []
-        yield truncate(": ".join(filter(None, [_title(step, 45), ", ".join(effects)])), WIDTH)
+        title = _title(step, 45, _copied(network))
+        yield truncate(": ".join(filter(None, [title, ", ".join(effects)])), WIDTH)
     if count > len(shown):
         yield f"       ({pluralize(count - len(shown), 'other step', commas=True)} not shown)"
     yield from logs
 
 
 def _in_order(
-    steps: Iterable[RecordedStep], losses: Iterable[AnyEvent]
+    steps: Iterable[RecordedStep], network: Iterable[AnyEvent]
 ) -> list[RecordedStep | AnyEvent]:
-    items: list[RecordedStep | AnyEvent] = [*steps, *losses]
+    items: list[RecordedStep | AnyEvent] = [*steps, *network]
     return sorted(items, key=lambda i: i.event.seq if isinstance(i, RecordedStep) else i.seq)
 
 
-def _loss_title(loss: AnyEvent, message_max: int) -> str:
-    """Describe a loss. It has no number, because no handler runs that could be replayed."""
-    assert loss.kind == "drop"
-    what = abbreviate(loss.data["msg"], exact=True, most=message_max)
-    why = f", because {loss.node} is down" if loss.data["why"] == "dead" else ""
-    return f"     - {what} from {loss.data['src']} to {loss.node} is lost{why}"
+def _network_title(event: AnyEvent, message_max: int) -> str:
+    """Describe a loss or a duplication. It has no number, because no handler runs."""
+    assert event.kind == "drop" or event.kind == "duplicate"  # noqa: PLR1714 - narrows the type
+    what = abbreviate(event.data["msg"], exact=True, most=message_max)
+    if event.kind == "duplicate":
+        return f"     - {what} from {event.node} to {event.data['dst']} is duplicated"
+    why = f", because {event.node} is down" if event.data["why"] == "dead" else ""
+    return f"     - {what} from {event.data['src']} to {event.node} is lost{why}"
+
+
+def _copied(network: Iterable[AnyEvent]) -> set[int]:
+    """Return the events that put a copy of a duplicated message in flight, including the first."""
+    duplicates = (event for event in network if event.kind == "duplicate")
+    return {seq for event in duplicates for seq in (event.seq, event.cause) if seq is not None}
 
 
 def landmarks(
@@ -191,19 +197,21 @@ def _new_values(step: RecordedStep) -> list[str]:
     return found
 
 
-def _title(step: RecordedStep, message_max: int) -> str:
+def _title(step: RecordedStep, message_max: int, copied: Collection[int]) -> str:
     origin = step.origin if step.message is not None else None
     is_delayed = origin is not None and 0 < origin.number < step.number - 1
-    sent = f" (sent in step {origin.number})" if origin and is_delayed else ""
+    remarks = [f"sent in step {origin.number}"] if origin and is_delayed else []
+    remarks += ["one copy of a duplicated message"] if step.event.cause in copied else []
+    sent = f" ({', '.join(remarks)})" if remarks else ""
     return f"{step.number:>5}. {describe_input(step.event, message_max, exact=True)}{sent}"
 
 
-def brief_changes(step: RecordedStep) -> list[str]:
-    """Describe the first few changes that a step makes to its node's own fields."""
+def brief_changes(step: RecordedStep, first: Collection[str] = ()) -> list[str]:
+    """Describe a few changes that a step makes to its node's own fields, starting with `first`."""
     names = (name for name in step.changed if not is_framework_field(step.after, name))
     return [
         phrase
-        for name in names
+        for name in sorted(names, key=lambda name: name not in first)
         for phrase in describe_difference(
             name, getattr(step.previous, name), getattr(step.after, name)
         )
@@ -220,8 +228,8 @@ def log_diagram(
     return [f"       {title}", *(f"       | {row}" for row in rows)] if rows else []
 
 
-def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterator[str]:
-    """Describe what a step did. Messages that are not in `delivered` are left out."""
+def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]] | None) -> Iterator[str]:
+    """Describe what a step did. If `delivered` is given, other messages are left out."""
     executed = executed_lines(step)
     old, lost = step.previous, lost_fields(step)
     values = [f"{name}={abbreviate(getattr(old, name), exact=True, most=40)}" for name in lost]
@@ -242,7 +250,8 @@ def _consequences(step: RecordedStep, delivered: set[tuple[Any, ...]]) -> Iterat
     )
     receivers: dict[str, list[NodeId]] = defaultdict(list)
     for sent in step.sends:
-        if (step, sent["dst"], sent["msg"]) in delivered:
+        is_shown = delivered is None or (step, sent["dst"], sent["msg"]) in delivered
+        if is_shown and sent["dst"] != WORLD:
             receivers[type(sent["msg"]).__name__].append(sent["dst"])
     for kind, names in receivers.items():
         place = _location(e for e in executed if kind in e.sent)
