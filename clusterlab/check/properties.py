@@ -26,10 +26,12 @@ import sys
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, fields, replace
 from pkgutil import resolve_name
+from types import FunctionType
 from typing import Any, Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError, error_location
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
@@ -39,6 +41,9 @@ type PredicateResult = bool | str
 """A predicate's result: True, False, or a string that explains the violation."""
 
 PropertyKind: TypeAlias = Literal["always", "step", "sometimes", "eventually"]
+
+SUMS_MAX = 3
+"""A default explanation leaves out the sums of a predicate that computes more of them."""
 
 
 @dataclass(frozen=True)
@@ -151,7 +156,7 @@ def always(
             Otherwise, it returns False or a string that explains the violation.
         explain: A function that takes the `GlobalState` and explains the violation when the
             predicate returns False. By default, the report lists the values that the predicate
-            read.
+            read, and the results of its calls of `sum`.
         ghost: A ghost variable that records past events. The predicate reads it as `state.ghost`.
         reads: The node attributes that the predicate reads. Declaring them speeds up the check,
             because the predicate then runs only once per combination of their values. Reading any
@@ -375,7 +380,7 @@ def is_satisfied(name: str, result: Any) -> bool:
 def explain_violation(
     prop: Property, result: PredicateResult, state: GlobalState, nodes: Mapping[NodeId, Node]
 ) -> str:
-    """Explain a violation. The default explanation lists the values that the predicate read."""
+    """Explain a violation. The default explanation has the predicate's sums and what it read."""
     if isinstance(result, str):
         return result
     if prop.explain is not None:
@@ -383,12 +388,37 @@ def explain_violation(
     values_read: dict[tuple[NodeId, str], Any] = {}
     views = {name: RecordingView(node, values_read) for name, node in nodes.items()}
     recording = GlobalState(views, state.up, lambda: state.messages, state.ghost)
-    call_user_code(prop.name, prop.predicate, recording)
+    sums: list[float] = []
+    call_user_code(prop.name, _recording_sums(prop.predicate, sums), recording)
     if recording.messages_were_read:
         values_read["state", "messages"] = list(state.messages)
     if prop.ghost is not None:
         values_read["world", "ghost"] = state.ghost  # the label that explanations have always used
-    return format_values(values_read.items())
+    values = format_values(values_read.items())
+    if not values_read or not 0 < len(sums) <= SUMS_MAX:
+        return values
+    subject = "the sum is" if len(sums) == 1 else "the sums are"
+    return f"{subject} {join_with_and([str(total) for total in sums])}, with {values}"
+
+
+def _recording_sums[F](predicate: F, sums: list[float]) -> F | FunctionType:
+    """Return a copy of a predicate that appends the result of each of its calls of `sum`."""
+    if not isinstance(predicate, FunctionType) or "sum" in predicate.__globals__:
+        return predicate
+
+    def recorded_sum(*arguments: Any, **keywords: Any) -> Any:
+        total = sum(*arguments, **keywords)
+        if isinstance(total, int | float):
+            sums.append(total)
+        return total
+
+    return FunctionType(
+        predicate.__code__,
+        predicate.__globals__ | {"sum": recorded_sum},
+        argdefs=predicate.__defaults__,
+        closure=predicate.__closure__,
+        kwdefaults=predicate.__kwdefaults__,
+    )
 
 
 def format_values(values: Collection[tuple[tuple[NodeId, str], Any]]) -> str:

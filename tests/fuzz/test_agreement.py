@@ -232,6 +232,13 @@ def test_a_scenario_that_ends_in_a_loss_is_checked():
     assert played.trace[-1].kind == "drop"
 
 
+def test_a_default_explanation_states_the_count():
+    few = always("Few", lambda state: sum(node.received for node in state.nodes) < 2)
+    model = Model(GREETERS, properties=few, faults=Faults(links="reliable", failures="none"))
+    for explanation in (explore(model).explanation, run_seed(model, seed=0).violation.explanation):
+        assert explanation == "the sum is 2, with a.received = 0, b.received = 2"
+
+
 def test_the_losses_in_a_crash_are_judged_together_with_the_crash():
     world = World(GREETERS)
     obey(world, Faults(links="reliable"), loss_rates=[1.0])
