@@ -239,7 +239,7 @@ def test_a_default_explanation_states_the_count():
         assert explanation == "the sum is 2, with a.received = 0, b.received = 2"
 
 
-def test_the_losses_in_a_crash_are_judged_together_with_the_crash():
+def test_the_losses_in_a_crash_are_checked_together_with_the_crash():
     world = World(GREETERS)
     obey(world, Faults(links="reliable"), loss_rates=[1.0])
     PropertyMonitor(world, [always("Kept", lambda s: len(s.messages) == 2 * ("a" in s.up))])
