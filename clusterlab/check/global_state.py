@@ -1,10 +1,12 @@
 """The read-only view of a cluster's state that properties receive."""
 
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from typing import Any, NamedTuple, override
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.node import Env, Message, Node, NodeId
+from clusterlab.core.values import sort_key
 
 
 class Envelope(NamedTuple):
@@ -77,6 +79,55 @@ def with_clock(view: NodeView, now_ms: int) -> Any:
     return node
 
 
+class SortedSet(frozenset[Any]):
+    """A frozenset that iterates in sorted order, as do the results of its operations.
+
+    A predicate stops at the first item that fails. In hash order, that differs between processes.
+    """
+
+    __slots__ = ()
+
+    @override
+    def __iter__(self) -> Iterator[Any]:
+        return iter(sorted(super().__iter__(), key=sort_key))
+
+    @override
+    def __and__(self, other: AbstractSet[Any]) -> SortedSet:
+        return _sorted(super().__and__(other))
+
+    @override
+    def __or__(self, other: AbstractSet[Any]) -> SortedSet:
+        return _sorted(super().__or__(other))
+
+    @override
+    def __sub__(self, other: AbstractSet[Any]) -> SortedSet:
+        return _sorted(super().__sub__(other))
+
+    @override
+    def __xor__(self, other: AbstractSet[Any]) -> SortedSet:
+        return _sorted(super().__xor__(other))
+
+    @override
+    def intersection(self, *others: Iterable[Any]) -> SortedSet:
+        return SortedSet(super().intersection(*others))
+
+    @override
+    def union(self, *others: Iterable[Any]) -> SortedSet:
+        return SortedSet(super().union(*others))
+
+    @override
+    def difference(self, *others: Iterable[Any]) -> SortedSet:
+        return SortedSet(super().difference(*others))
+
+    @override
+    def __repr__(self) -> str:
+        return f"{{{', '.join(map(repr, self))}}}" if self else "set()"
+
+
+def _sorted(result: Any) -> Any:
+    return result if result is NotImplemented else SortedSet(result)
+
+
 class RecordingView(NodeView):
     """A view that records each field that is read, so that an explanation can show the values."""
 
@@ -90,7 +141,7 @@ class RecordingView(NodeView):
         value = super().__getattr__(name)
         if name not in self._node._config and not callable(value):
             self._values_read[self._node.id, name] = value
-        return value
+        return SortedSet(value) if isinstance(value, set | frozenset) else value
 
 
 class GlobalState(Mapping[NodeId, NodeView]):
@@ -123,8 +174,8 @@ class GlobalState(Mapping[NodeId, NodeView]):
         self._having: dict[tuple[str, ...], tuple[NodeView, ...]] = {}
         self.nodes = tuple(views.values())
         """All nodes, in the order in which they were given."""
-        self.up = up
-        """The IDs of the nodes that have not crashed."""
+        self.up: frozenset[NodeId] = SortedSet(up)
+        """The IDs of the nodes that have not crashed, as a set that iterates in sorted order."""
         self.ghost = ghost
         """The current value of the property's ghost variable."""
         self._get_messages = get_messages

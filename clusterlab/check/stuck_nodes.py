@@ -31,13 +31,15 @@ def unexamined(prop: Property) -> Obstacle:
 
 def find_obstacle(prop: Property, nodes: Nodes, up: Collection[NodeId], trace: Trace) -> Obstacle:
     """Explain why a property is unmet at the end of a trace, where these nodes are up."""
-    if prop.ghost is not None or isinstance(prop, Served):  # these depend on the past
+    if prop.ghost is not None:  # it depends on the past
         return unexamined(prop)
+    if isinstance(prop, Served):
+        return unexamined(prop)._replace(fields=_fields_read(prop, nodes, up))
     if is_built_in(prop.predicate):
         return Obstacle(stuck_nodes(prop, nodes, up) or None)
     steps = recorded_steps(trace, trace.nodes)
     stuck = stuck_nodes(prop, nodes, up, steps)
-    fields = tuple(dict.fromkeys(field for _, field in _reads(prop, nodes, up)))
+    fields = _fields_read(prop, nodes, up)
     return Obstacle(stuck, None if stuck else _lapse(prop, nodes, up, steps), fields)
 
 
@@ -112,6 +114,10 @@ def _lapse(
         if step.changed and _holds(prop, earlier, up):
             return step.event.seq
     return None
+
+
+def _fields_read(prop: Property, nodes: Nodes, up: Collection[NodeId]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(field for _, field in _reads(prop, nodes, up)))
 
 
 def _reads(prop: Property, nodes: Nodes, up: Collection[NodeId]) -> Reads:

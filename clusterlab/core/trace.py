@@ -290,6 +290,13 @@ class Trace:
         """Return the note events with the given name."""
         return [e for e in self.events if e.kind == "note" and e.data["name"] == name]
 
+    def has_faults(self) -> bool:
+        """Whether a fault was injected, or a message was lost or duplicated.
+
+        :meta private:
+        """
+        return bool(self.select(FAULT_KINDS - {"heal"} | {"drop", "duplicate"}))
+
     def fault_counts(self) -> dict[str, int]:
         """Count the faults that took effect, and the lost, duplicated and reordered messages.
 

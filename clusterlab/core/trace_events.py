@@ -266,8 +266,8 @@ EventData: TypeAlias = (
 )  # fmt: skip
 
 EVENT_KINDS: tuple[EventKind, ...] = get_args(EventKind)
-AFTER_THE_FAULTS = "after the faults stopped"
-"""Marks the violation of a liveness property in a saved trace, which stores only its text."""
+AFTER_THE_FAULTS, WITHOUT_FAULTS = "after the faults stopped", "into a run without faults"
+"""These mark the violation of a liveness property in a saved trace, which stores only its text."""
 
 
 def fault_of[FaultT: Fault](event: AnyEvent, fault_class: type[FaultT]) -> FaultT:

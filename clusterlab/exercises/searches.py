@@ -21,6 +21,7 @@ from clusterlab.fuzz.run import SeedRun
 from clusterlab.fuzz.shrinker.passes import NotReproducedError
 from clusterlab.fuzz.shrinker.pipeline import Counterexample, shrink_to_counterexample
 from clusterlab.replay.diagnosing.diagnosis import summary_of
+from clusterlab.replay.diagnosing.stall_loop import marked_trace
 from clusterlab.replay.diagnosing.stall_story import StallStory
 from clusterlab.replay.diagnosing.stalls import Stall
 
@@ -171,7 +172,7 @@ def _stalled(stall: Stall, name: str, explanation: str) -> CheckResult:
     stall_story = StallStory(stall)
     story = stall_story.story(summary_of(name, explanation))
     return CheckResult(
-        "", name, explanation, stall.marked_trace(), story, stall=stall_story.summary()
+        "", name, explanation, marked_trace(stall), story, stall=stall_story.summary()
     )
 
 

@@ -106,28 +106,7 @@ def diagnose_shrunk(
     nodes = runner_for(model).nodes(run.seed)
     if isinstance(shrunk, ShrunkSchedule):
         name, explanation = shrunk.violation.property, shrunk.violation.explanation
-        tolerated = model.faults.tolerated_failures
-        unsent = [DropMessage(seq) for seq in unsent_at_start(shrunk.trace)]  # part of a crash
-        schedule = [(at_ms, fault) for at_ms, fault in shrunk.schedule if fault not in unsent]
-        before, after = shrunk.original_faults - len(unsent), len(schedule)
-        heals = f"The network heals at {model.faults.fault_phase_ms:.0f} ms"
-        servers = "all servers are up"
-        if model.faults.failures == "crash-stop":
-            servers = "crashed servers stay down"
-        elif tolerated:
-            servers = f"at most {pluralize(tolerated, 'server')} may stay down"
-        ending = f"{heals}, and {servers}."
-        if run.lasting is not None:
-            ending = "All servers are up in the end, but one fault of the network lasts."
-        faults = [
-            f"Faults in seed {run.seed} (shrunk from {before} to {after}):",
-            *_fault_lines(schedule),
-            ending,
-        ]
-        if run.lasting is not None and not before:
-            faults = [ending]
-        if is_loop_seed(run.seed):
-            faults = ["Nothing is lost, and the loop needs no slow message and no early timeout."]
+        faults = _describe_faults(model, run, shrunk)
         if runs_programs(model):
             return replace(_diagnose_program(model, run, shrunk, faults[:-1]), command=command)
         if any(prop.name == name and prop.kind != "eventually" for prop in model.properties):
@@ -147,6 +126,29 @@ def diagnose_shrunk(
     found = diagnose_counterexample(shrunk, nodes, model.spec, run.seed, is_consensus=is_consensus)
     test = find_copy_test(model, shrunk.property, shrunk.trace, shrunk.nodes)
     return replace(with_copy_test(found, test), command=command)
+
+
+def _describe_faults(model: Model, run: SeedRun, shrunk: ShrunkSchedule) -> list[str]:
+    """List a run's faults under a heading. The last line says how they end."""
+    if is_loop_seed(run.seed):
+        return ["Nothing is lost, and the loop needs no slow message and no early timeout."]
+    unsent = [DropMessage(seq) for seq in unsent_at_start(shrunk.trace)]  # part of a crash
+    schedule = [(at_ms, fault) for at_ms, fault in shrunk.schedule if fault not in unsent]
+    heading = (
+        f"Faults in seed {run.seed} (shrunk from {shrunk.original_faults - len(unsent)} to "
+        f"{len(schedule)}):"
+    )
+    listed = [heading, *_fault_lines(schedule)] if schedule else []
+    if run.lasting is not None:
+        return [*listed, "All servers are up in the end, but one fault of the network lasts."]
+    if not schedule:
+        return []
+    servers = "all servers are up"
+    if model.faults.failures == "crash-stop":
+        servers = "crashed servers stay down"
+    elif tolerated := model.faults.tolerated_failures:
+        servers = f"at most {pluralize(tolerated, 'server')} may stay down"
+    return [*listed, f"The network heals at {model.faults.fault_phase_ms:.0f} ms, and {servers}."]
 
 
 def _diagnose_whole_run(

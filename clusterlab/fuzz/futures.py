@@ -3,13 +3,16 @@
 This is the "critical transition" of MaceMC (Killian, Anderson, Jhala and Vahdat, NSDI 2007). A
 future of a moment repeats the run up to that moment, ends all faults, and goes on with other random
 numbers. A binary search finds a moment from which no future finishes, although one does from the
-moment before it.
+moment before it. That moment is reported only if it has a loss or a crash, and most futures from
+just before it finish. Any other moment merely used up the run's luck, and a reader would blame an
+innocent step.
 
 The futures are samples, and each has the property's deadline, so the result is no proof.
 """
 
 from bisect import bisect_right
 from collections.abc import Iterable
+from itertools import islice
 from math import inf
 
 from clusterlab.check.model.model import Model
@@ -26,6 +29,7 @@ FUTURES_STEPS_MAX = 40_000
 """A limit on the search for when somebody is waiting, as for feedback or a view."""
 FUTURES = 6
 """How many futures of a moment must fail before it is reported."""
+MOST_FUTURES = FUTURES // 2 + 1
 
 
 def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> Cause:
@@ -48,15 +52,16 @@ def cause_of_stall(model: Model, run: SeedRun, name: str, steps_max: float) -> C
     else:
         return Cause(unexamined(prop))
     nodes = {host.id: remains_of(host, model.faults) for host in world.hosts.values()}
-    up = [node for node in nodes if not world.is_down(node)]
+    excused = next(iter(run.lasting.excused if run.lasting else ()), frozenset())
+    up = [node for node in nodes if not world.is_down(node) and node not in excused]
     obstacle = find_obstacle(prop, nodes, up, run.trace)
     assert repeated.monitor is not None
-    (unmet,) = repeated.monitor.liveness_violations([prop], world.now_ms)
+    missing = repeated.monitor.explain_unmet(prop)
     try:
         turn_ms = _Search(model, run, schedule, name, steps_max).turning_point()
     except _UndecidedError, ScenarioError:  # a property may raise in a state that the run lacks
         turn_ms = None
-    return Cause(obstacle, turn_ms, 0 if turn_ms is None else FUTURES, unmet.explanation)
+    return Cause(obstacle, turn_ms, 0 if turn_ms is None else FUTURES, missing)
 
 
 class _UndecidedError(Exception):
@@ -69,13 +74,14 @@ class _Search:
     ) -> None:
         self._runner, self._seed, self._schedule = runner_for(model), run.seed, schedule
         self._name, self._steps_left = name, steps_max
+        self._faults_ms = {event.at_ms for event in run.trace.of("drop", "kill", "error")}
         self._times = [event.at_ms for event in run.trace]
         # A later future would have less time than the property allows.
         early = (at_ms for at_ms in self._times if at_ms < model.faults.fault_phase_ms)
         self._moments = [BEFORE_THE_RUN, *dict.fromkeys(early)]
 
     def turning_point(self) -> float | None:
-        """Return the moment, or None if a future finishes even from the end of the faults."""
+        """Return the moment, or None if the futures don't single out a loss or a crash."""
         live, dead = -1, [len(self._moments) - 1]
         if self._finishes(dead[0], [0]):
             return None
@@ -89,8 +95,17 @@ class _Search:
             elif self._finishes(dead[-1], range(1, FUTURES)):
                 live = dead.pop()  # its first future was only unlucky
             else:
-                return self._moments[dead[-1]]
+                return self._moments[dead[-1]] if self._is_sharp(dead[-1]) else None
         return None
+
+    def _is_sharp(self, moment: int) -> bool:
+        """Whether a fault explains why no future finishes from this moment."""
+        if not moment:
+            return True
+        if self._moments[moment] not in self._faults_ms:
+            return False
+        finishing = (v for v in range(FUTURES) if self._finishes(moment - 1, [v]))
+        return len(list(islice(finishing, MOST_FUTURES))) == MOST_FUTURES
 
     def _finishes(self, moment: int, variants: Iterable[int]) -> bool:
         at_ms = self._moments[moment]

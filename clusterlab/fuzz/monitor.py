@@ -13,7 +13,7 @@ after every step, and whenever the world changes between steps.
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, override
 
-from clusterlab.check.global_state import Envelope, GlobalState, NodeView, with_clocks
+from clusterlab.check.global_state import Envelope, GlobalState, NodeView, SortedSet, with_clocks
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.properties import (
@@ -41,12 +41,13 @@ from clusterlab.check.step_notes import (
     watched_fields,
 )
 from clusterlab.check.vacuity import preconditions_of
+from clusterlab.core.display.words import join_with_and
 from clusterlab.core.effects import local_time
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Fault, Kill
 from clusterlab.core.node import WORLD, Message, Node, NodeId, RawEffect, Send
 from clusterlab.core.result import Violation
-from clusterlab.core.trace_events import AFTER_THE_FAULTS
+from clusterlab.core.trace_events import AFTER_THE_FAULTS, WITHOUT_FAULTS
 from clusterlab.core.values import ATOMIC_TYPES, equal
 from clusterlab.core.values.copying import copy_graph
 from clusterlab.fuzz.crashes import remains_of
@@ -197,25 +198,26 @@ class _MonitoredProperty:
 
     def set_running(self, nodes: frozenset[NodeId]) -> None:
         """Record a crash or a restart. The state shows the first choice of excused nodes."""
-        self.is_stale, self._running = True, nodes
-        self.state.up = nodes - self._excused[0] if self._excused else nodes
+        self.is_stale, self._running = True, SortedSet(nodes)
+        self.state.up = self._running - self._excused[0] if self._excused else self._running
 
     def evaluate(self) -> bool | str:
         """Evaluate the property. Return True if it holds. Otherwise, return False or a string."""
-        result = self._call_predicate()
+        result = self.call_predicate()
         if result is True or len(self._excused) < 2:
             return result
         first_choice = self.state.up
         try:
             for excused in self._excused[1:]:
                 self.state.up = self._running - excused
-                if self._call_predicate() is True:
+                if self.call_predicate() is True:
                     return True
         finally:
             self.state.up = first_choice
         return result
 
-    def _call_predicate(self) -> bool | str:
+    def call_predicate(self) -> bool | str:
+        """Evaluate the property for the nodes that are now in `state.up`."""
         self.is_stale = self.reads_messages
         result = call_user_code(self.prop.name, self.prop.predicate, self.state)
         if self.state.messages_were_read:
@@ -626,16 +628,33 @@ class PropertyMonitor(Observer):
 
     def liveness_violations(self, unmet: Sequence[Property], since_ms: float) -> list[Violation]:
         """Return violations for liveness properties that are still not satisfied."""
-        waited = self.world.now_ms - since_ms
+        now_ms = self.world.now_ms
+        when = f"{now_ms:,.0f} ms {WITHOUT_FAULTS}"
+        if self.world.trace.has_faults():
+            when = f"{now_ms - since_ms:,.0f} ms {AFTER_THE_FAULTS}"
         return [
-            self._violation(
-                monitored.prop,
-                f"{waited:,.0f} ms {AFTER_THE_FAULTS}, "
-                f"{self._explain(monitored, monitored.evaluate())}",
-            )
+            self._violation(monitored.prop, f"{when}, {self._explain_with_excused(monitored)}")
             for monitored in self._monitored
             if monitored.prop in unmet
         ]
+
+    def explain_unmet(self, prop: Property) -> str:
+        """Return a liveness property's own explanation of why it doesn't hold now."""
+        monitored = next(one for one in self._monitored if one.prop is prop)
+        return self._explain(monitored, monitored.evaluate())
+
+    def _explain_with_excused(self, monitored: _MonitoredProperty) -> str:
+        """Name the running nodes that a property doesn't see, if they would change its words."""
+        text, seen = self._explain(monitored, monitored.evaluate()), monitored.state.up
+        if not (excused := self._up_nodes() - seen):
+            return text
+        monitored.state.up = SortedSet(seen | excused)
+        try:
+            result = monitored.call_predicate()
+            is_same = result is not True and self._explain(monitored, result) == text
+        finally:
+            monitored.state.up = seen
+        return text if is_same else f"not counting {join_with_and(sorted(excused))}, {text}"
 
 
 def _explain_step_violation(prop: Property, node_views: _NodeViews, result: Any) -> str:

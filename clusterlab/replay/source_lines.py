@@ -355,6 +355,11 @@ def _is_condition(statement: ExecutedLine) -> bool:
     return is_if and _code_of(statement).endswith(":")
 
 
+def fields_tested(statement: ExecutedLine) -> list[str]:
+    """Return the names of the node's attributes that the condition of an `if` statement reads."""
+    return re.findall(r"\bself\.(\w+)", _code_of(statement)) if _is_condition(statement) else []
+
+
 def _is_in_body(condition: ExecutedLine, line: SourceLine) -> bool:
     """Whether a line is in the block that follows a condition, rather than in its `else`."""
     if line.number <= condition.last:
@@ -433,6 +438,12 @@ def is_framework_field(node: Node, name: str) -> bool:
     return False
 
 
+def is_users_field(node: Node, name: str) -> bool:
+    """Whether a field is declared outside of the kit."""
+    owners = (cls for cls in type(node).__mro__ if _declares(cls, name))
+    return any(not cls.__module__.startswith("clusterlab.") for cls in owners)
+
+
 def upper_layer(node: Node) -> list[type]:
     """Return the classes that build on a node's basic protocol, such as a store on top of Raft."""
     files = {cls: _files_of_methods(cls) for cls in type(node).__mro__}
@@ -459,19 +470,24 @@ def declaration_of(node: Node, name: str) -> SourceLine | None:
 # --- listings ---
 
 
-def listing(lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = ()) -> Iterator[str]:
-    """Format the code that a step ran, function by function, with ">" before the marked lines."""
+def listing(
+    lines: Sequence[ExecutedLine], marked: Iterable[SourceLine] = (), *, wraps: bool = True
+) -> Iterator[str]:
+    """Format the code that a step ran, function by function, with ">" before the marked lines.
+
+    Values that don't fit beside a statement get a line of their own, unless `wraps` is false.
+    """
     marked_lines = set(marked)
     by_function: dict[SourceLine, list[ExecutedLine]] = {}
     for statement in lines:
         by_function.setdefault(statement.call, []).append(statement)
     for definition, statements in by_function.items():
         statements.sort(key=lambda statement: statement.line.number)
-        yield from _function_listing(definition, statements, marked_lines)
+        yield from _function_listing(definition, statements, marked_lines, wraps=wraps)
 
 
 def _function_listing(
-    definition: SourceLine, statements: list[ExecutedLine], marked: set[SourceLine]
+    definition: SourceLine, statements: list[ExecutedLine], marked: set[SourceLine], *, wraps: bool
 ) -> Iterator[str]:
     yield f"  {definition}, in {definition.function}:"
     indents = [_indent(statement.line.text) for statement in statements]
@@ -488,8 +504,10 @@ def _function_listing(
         code = last.partition("  # ")[0]
         if len(f"{code}  # {remark}") <= WIDTH or not remark:
             yield f"{code}  # {remark}" if remark else last
-        else:
+        elif wraps:
             yield from (code, truncate(f"{'':12}  # {remark}", WIDTH))
+        else:
+            yield truncate(f"{code}  # {remark}", WIDTH) if len(code) < WIDTH - 10 else code
         last_shown = statement.last
 
 

@@ -17,6 +17,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
 from clusterlab.replay.diagnosing.diagnosis import Diagnosis, StallReplay, summary_of
+from clusterlab.replay.diagnosing.stall_loop import marked_trace
 from clusterlab.replay.diagnosing.stall_story import StallStory
 from clusterlab.replay.diagnosing.stalls import Stall
 from clusterlab.replay.reconstruct import Reconstruction
@@ -90,7 +91,7 @@ class ViolationDisplay:
         loop_from, stuck = trace.meta.get("loop_from"), None
         if story is None and (stall := _stall_of(result, trace, explanation)) is not None:
             story = StallStory(stall).story(summary_of(name, explanation))
-            loop_from, stuck = stall.marked_trace().meta.get("loop_from"), stall.stuck
+            loop_from, stuck = marked_trace(stall).meta.get("loop_from"), stall.stuck
         elif story is None and hasattr(result, "story"):
             story = result.story()
         if not isinstance(story, Story):  # a shrunk fault schedule has only a text

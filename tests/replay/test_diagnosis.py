@@ -63,7 +63,7 @@ def shows_the_mistake(diagnosis):
     """Whether the report lists a line that is marked as the mistake in its source file."""
     file, shown = None, []
     for row in str(diagnosis).splitlines():
-        if header := re.fullmatch(r"  (\w+\.py):\d+, in \w+:", row):
+        if header := re.search(r"  (\w+\.py):\d+, in \w+:$", row):
             file = Path(__file__).with_name(header[1])
         elif code := re.match(r"  [> ] ([ \d]{3}\d)  ", row):
             shown.append(SourceLine(str(file), int(code[1])))
@@ -208,8 +208,8 @@ def test_a_stall_shows_the_states_the_repeating_messages_and_their_code():
     assert not found.suspects
     assert "a (timers: Alarm): " in str(found)
     assert re.search(r"\w receives Canvass\(.*\) from \w. It sends nothing", str(found))
-    assert "The network heals at 200 ms" in str(found)
-    assert "none of 6 runs without them finishes either" in str(found)
+    assert "into a run without faults" in found.summary
+    assert not re.search("[Ff]ault|heals", found.body.replace("faulty_log", ""))
     assert found.stall.stuck is None
 
 
@@ -301,7 +301,7 @@ def test_full_prints_every_step_and_one_report(name, capsys, type_into_pdb):
     steps, _, report = capsys.readouterr().out.partition("\n\n")
     numbers = re.findall(r"(\d+)\. Alarm fires at a", steps)
     assert len(numbers) == len(trace.of("fire")) > 200
-    assert report.count("Faults in seed") + report.count("Counterexample (") == 1
+    assert report.count("To replay step") == 1
     type_into_pdb("q\n")
     assert cli.main([*words, "--step", numbers[-1]]) == cli.FAILED
     assert "on_alarm()" in capsys.readouterr().out

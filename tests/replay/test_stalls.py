@@ -1,21 +1,36 @@
 """The story of a run that never finishes."""
 
+import re
 from dataclasses import replace
 
 import pytest
 
-from clusterlab import Faults, Message, Model, Node, Timer, Trace, eventually, explore, volatile
+from clusterlab import (
+    Cluster,
+    Faults,
+    Message,
+    Model,
+    Node,
+    Timer,
+    Trace,
+    eventually,
+    explore,
+    volatile,
+)
+from clusterlab.check.global_state import global_state_of
 from clusterlab.check.stuck_nodes import stuck_nodes
 from clusterlab.classroom.grading.tasks.exercise import ExerciseTask
 from clusterlab.exercises import FuzzCheck
 from clusterlab.exercises.feedback import Feedback, Grading, failed
+from clusterlab.fuzz.base_class import departures_in_stall
 from clusterlab.fuzz.diagnosis import diagnose_shrunk
 from clusterlab.fuzz.futures import cause_of_stall
-from clusterlab.fuzz.fuzzer import fuzz_model
+from clusterlab.fuzz.fuzzer import fuzz_model, run_seed
 from clusterlab.fuzz.shrinker.pipeline import shrink_run
+from clusterlab.replay.diagnosing.diagnosis import diagnose_stall
 from clusterlab.views.diagnosis_page import save_diagnosis
 from clusterlab.views.finding import ViolationDisplay
-from tests.replay import stalling
+from tests.replay import stalling, starving
 from tests.replay.stalling import AsksOnce, Member, NeverAnnounces, SkipsTheLast, model_for
 
 
@@ -36,7 +51,7 @@ def test_a_report_names_the_loss_and_shows_only_steps_that_concern_the_stuck_nod
     assert f"{stuck}.posts = {{1, 2, 3, 4, 5}}" in found.summary
     for text in (found.body, shrunk.story()):
         assert f"Post(number=6) from seq to {stuck} is lost, and seq never sends it again" in text
-        assert "none of 6 futures" in text
+        assert "most finish from just before this, and none from here" in " ".join(text.split())
         assert "these 2 steps keep repeating" in text
     assert healthy not in found.body.partition("gets stuck")[2].partition("\n\n")[0]
     assert found.step().node == stuck
@@ -108,6 +123,62 @@ def test_a_loop_from_the_model_checker_gets_the_same_story():
     assert "keep repeating" in str(report.story())
     assert "self.queue.pop()" in found.body
     assert ViolationDisplay.of(report).data()["loop_from"] == report.trace.meta["loop_from"]
+
+
+def code_by_step(found):
+    """Return the listing of each step whose code a report shows, by node and step number."""
+    parts = re.split(r"^Step (\d+): ", found.body, flags=re.MULTILINE)[1:]
+    pairs = zip(map(int, parts[::2]), parts[1::2], strict=True)
+    return {(found.step(number).node, number): code for number, code in pairs}
+
+
+def nodes_showing(found, text):
+    return {node for (node, _), code in code_by_step(found).items() if text in code}
+
+
+def test_the_loop_and_the_code_have_the_handlers_that_never_touch_the_starving_node():
+    _, found = explained(starving.SKIPS_ONE)
+    loop = found.body.partition("keep repeating")[2].partition("State at")[0]
+    assert found.stall.stuck == "c"
+    assert all(text in loop for text in ("Done fires", "receives Token"))
+    assert nodes_showing(found, "self.send(self.next_in_ring(), Token())") <= {"a", "b"}
+    assert "in next_in_ring:" in found.body
+    assert len(str(found).splitlines()) <= 46
+
+
+def test_a_handler_is_shown_at_the_stuck_node_although_another_node_ran_it_later():
+    _, found = explained(starving.FORGETS_TO_ASK)
+    assert found.stall.stuck == "mid"
+    assert "mid" in nodes_showing(found, "in on_token:")
+
+
+def test_a_step_that_only_used_up_the_luck_of_a_run_is_not_called_its_turn():
+    for seed in range(4):
+        run = run_seed(starving.UNLUCKY, seed=seed)
+        if run.violations:
+            break
+    cause = cause_of_stall(starving.UNLUCKY, run, "Wins", steps_max=100_000)
+    assert cause.turn_ms is None
+    assert cause.obstacle.fields == ("has_won",)
+
+
+def test_a_subclass_is_followed_back_to_the_write_that_decides():
+    nodes = starving.StaysBusy.group(3, election_timeout_ms=(150, 300))
+    cluster = Cluster(nodes, engine="sim")
+    cluster.run(1000)
+    found = diagnose_stall(cluster.trace, nodes, "", 1000, [], evidence=departures_in_stall)
+    assert found.body.startswith(f"Step {found.step().number} differs from the base class. In ")
+    assert "no suspect" not in found.body
+    assert "last change to is_busy" in found.body
+    assert nodes_showing(found, "self.is_busy = True") == {found.step().node}
+
+
+def test_a_property_iterates_over_the_running_nodes_in_a_fixed_order():
+    names = list("abcdefghij")
+    up = global_state_of({name: Node(name) for name in reversed(names)}).up
+    assert up == set(names)
+    assert list(up) == list(up | {"a"}) == list(up & set(names)) == list(up.union("a")) == names
+    assert list(up - {"a"}) == list(up ^ {"a"}) == list(up.difference("a")) == names[1:]
 
 
 class Worker(Node):

@@ -108,7 +108,7 @@ def listed_lines(report):
     """Return the source lines that a report prints, as (file, number)."""
     lines, file = [], ""
     for line in report.splitlines():
-        if header := re.fullmatch(r"  (\S+\.py):\d+, in \w+:", line):
+        if header := re.search(r"  (\S+\.py):\d+, in \w+:$", line):
             file = header[1]
         elif code := re.match(r"  [> ] ([ \d]{3}\d)  ", line):
             lines.append((file, int(code[1])))

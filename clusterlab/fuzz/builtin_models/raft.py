@@ -123,7 +123,7 @@ def _all_follow(leader: NodeView, servers: Iterable[NodeView]) -> PredicateResul
         if first_difference(server, leader, last) is not None or server.commit_index < last:
             return (
                 f"{server.id} has not caught up: it has committed {server.commit_index} entries, "
-                f"and the leader {leader.id} has {last}"
+                f"and the log of the leader {leader.id} has {last}"
             )
     return True
 

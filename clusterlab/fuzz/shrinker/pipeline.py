@@ -61,6 +61,7 @@ from clusterlab.fuzz.shrinker.passes import (
 )
 from clusterlab.fuzz.shrinker.program_faults import ProgramShrinker
 from clusterlab.fuzz.shrinker.step_replay import MayCrash, trace_of_steps
+from clusterlab.replay.diagnosing.stall_loop import marked_trace
 from clusterlab.replay.diagnosing.stall_story import StallStory
 from clusterlab.replay.diagnosing.stalls import Cause, Stall
 from clusterlab.replay.replay import replay
@@ -206,7 +207,7 @@ class ShrunkSchedule(Result):
     def save(self, folder: str | Path, name: str) -> tuple[Path, Path]:
         """Save the faults as NAME.txt and the trace as NAME.jsonl, and return both paths."""
         stall = self.examine_stall()
-        trace = self.trace if stall is None else stall.marked_trace()
+        trace = self.trace if stall is None else marked_trace(stall)
         return _save(Path(folder), name, self.story(), trace)
 
 

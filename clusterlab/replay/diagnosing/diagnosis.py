@@ -6,6 +6,7 @@ shows the facts: the run or the stuck state, and the code of the steps that thos
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from textwrap import fill
 from typing import Any, NamedTuple
 
 from clusterlab._runtime.debugging import skipping_breakpoints
@@ -20,7 +21,21 @@ from clusterlab.replay.diagnosing.clues import (
     irregular_deliveries,
     outdated_messages,
 )
+from clusterlab.replay.diagnosing.handler_listings import handler_listings
 from clusterlab.replay.diagnosing.log_clues import log_clues, snapshots
+from clusterlab.replay.diagnosing.stall_code import (
+    handler_calls,
+    leads,
+    leads_from_departure,
+    samples,
+)
+from clusterlab.replay.diagnosing.stall_loop import marked_trace
+from clusterlab.replay.diagnosing.stall_state import (
+    brief_states,
+    last_crashes,
+    unset_timers,
+    whole_states,
+)
 from clusterlab.replay.diagnosing.stall_story import StallStory
 from clusterlab.replay.diagnosing.stalls import Cause, Stall, behavior
 from clusterlab.replay.diagnosing.suspects import Suspect, excerpt, excerpts
@@ -33,14 +48,16 @@ from clusterlab.replay.diagnosing.walkthrough import (
     walkthrough,
 )
 from clusterlab.replay.replicas import LogDiagrams, fields_determining
-from clusterlab.replay.source_lines import WIDTH
+from clusterlab.replay.source_lines import WIDTH, SourceLine
 from clusterlab.replay.steps import RecordedStep, recorded_steps
 from clusterlab.replay.story import Story
 
 BODY_LINES = 42
 """The lines between a report's first sentence and its closing command."""
 CODE_LINES, OUTLINE_LINES_MIN = 29, 8
-STATE_LINES_MAX, FAULTS_MAX = 6, 4
+FULL_CODE_LINES = 120
+"""The lines of code in the full report of a stall."""
+FAULTS_MAX = 4
 NO_SUSPECT = (
     "The run doesn't show which step is wrong, so there is no suspect. These are the facts."
 )
@@ -221,56 +238,64 @@ def diagnose_stall(
         is_consensus: As in `diagnose_trace`.
         cause: What a search has established about the stall. Without it, the run may have failed
             in another way, so the nodes in the summary aren't taken to be stuck.
-        evidence: A function that returns the caller's own clues. It gets a sample of the steps,
-            in which those that concern the stuck node come first.
+        evidence: A function that finds a step that a base class would take differently. It gets a
+            sample of the steps, in which those that concern the stuck node come first.
     """
     missing = "" if cause is None else summary
     stall, diagrams = Stall(trace, nodes, end_ms, missing, cause or Cause()), LogDiagrams()
     examined, steps, story = stall.trace, stall.steps, StallStory(stall)
-    logs = log_diagram(diagrams, nodes, stall.last.values(), "Logs:")
+    in_story = [*story.loop.steps, *story.way_in]
+    departure = next(iter(evidence(samples(stall, story.loop))), None)
+    involved = {step.node for step in in_story} | ({departure.step.node} if departure else set())
     cut = "" if examined is trace else " (the report skips the rest of this long run)"
     state = f"State at {stall.end_ms:,.0f} ms{cut}:" if end_ms else "State at the end:"
-    states = list(stall.brief_states())
-    if sum(map(len, states)) > STATE_LINES_MAX:
-        more = len(states) - STATE_LINES_MAX
-        states = [[f"{a[: WIDTH - 2]} …" if b else a] for a, *b in states[:STATE_LINES_MAX]]
-        states += [[f"  ({more} more)"]] if more > 0 else []
     broadcasts = list(interrupted_sends(examined, steps))
-    earlier = [f"  ({len(faults) - 2} earlier lines)"]
-    preface = faults if len(faults) <= FAULTS_MAX + 1 else [faults[0], *earlier, faults[-1]]
+    # A search's list ends with a remark. A test's own list ends with what it did last.
+    preface = _shortened(faults, kept=1 if cause is None else FAULTS_MAX - 1)
     facts = [
         *preface,
         *broadcasts[-FAULTS_MAX:],
-        *stall.crashes(),
+        *last_crashes(stall),
         *story.lines(),
         state,
-        *(line for lines in states for line in lines),
+        *brief_states(stall, involved),
     ]
-    facts += stall.expired_timers() if len(facts) < BODY_LINES / 3 else []
+    facts += unset_timers(stall, is_brief=True) if len(facts) < BODY_LINES / 3 else []
     whole = [
         *faults,
         *broadcasts,
         *story.lines(),
         "",
         state,
-        *stall.states(),
-        *stall.expired_timers(),
-        *logs,
+        *whole_states(stall),
+        *unset_timers(stall),
+        *log_diagram(diagrams, nodes, stall.last.values(), "Logs:"),
         *diagrams.legend(),
     ]
-    clues = [*exceptions(steps), *log_clues(steps, nodes, is_consensus=is_consensus)]
-    clues = [
-        *evidence(stall.samples()),
-        *(clues[:2] if is_consensus else ()),
-        *(c for c in clues if c.is_wrong),
-        *stall.clues(),
-    ]
-    suspect, code = _code(clues, BODY_LINES - len(facts) - 3)
+    found = [*exceptions(steps), *log_clues(steps, nodes, is_consensus=is_consensus)]
+    clues = [*(found[:2] if is_consensus else ()), *(clue for clue in found if clue.is_wrong)]
+    opening = NO_SUSPECT
+    if departure is None:
+        clues += leads(stall, story.loop)
+    else:
+        text = f"Step {departure.step.number} differs from the base class. {departure.reason}."
+        opening = fill(text, WIDTH)
+        clues[:0] = leads_from_departure(stall, departure._replace(reason=""))
+    calls = handler_calls(stall, in_story) if departure is None else ([], [])
+    code_lines = BODY_LINES - len(facts) - len(opening.splitlines()) - 2
     short, full = (
-        _diagnosis(summary, trace, steps, suspect, code, (f, []), whole) for f in (facts, whole)
+        _diagnosis(summary, trace, steps, *_code(clues, room, calls), (lines, []), whole, opening)
+        for lines, room in ((facts, code_lines), (whole, FULL_CODE_LINES))
     )
-    replay = stall.marked_trace(), story.story(summary), stall.stuck
+    replay = marked_trace(stall), story.story(summary), stall.stuck
     return replace(short, full_body=full.body, preface=preface, stall=StallReplay(*replay))
+
+
+def _shortened(faults: Sequence[str], kept: int) -> Sequence[str]:
+    """If a list of faults is long, keep only its heading and its last lines."""
+    if len(faults) <= FAULTS_MAX + 1:
+        return faults
+    return [faults[0], f"  ({len(faults) - kept - 1} earlier lines)", *faults[-kept:]]
 
 
 def _last_step(step: RecordedStep) -> Clue:
@@ -299,15 +324,24 @@ def _earlier_decisions(steps: Sequence[RecordedStep]) -> list[Clue]:
     return clues
 
 
-def _code(clues: Sequence[Clue], lines_max: int) -> tuple[Suspect | None, dict[Clue, list[str]]]:
+def _code(
+    clues: Sequence[Clue],
+    lines_max: int,
+    calls: tuple[Sequence[RecordedStep], Sequence[RecordedStep]] = ((), ()),
+) -> tuple[Suspect | None, dict[Clue, list[str]]]:
     """Return the suspect, if there is one, and the code to show for it or for the other clues.
 
     Once something has gone wrong, correct code can take a wrong step too. So only the first wrong
-    step is a suspect.
+    step is a suspect. Without one, the remaining room goes to the handlers of the `calls`.
     """
     first = min(clues, key=lambda clue: (not clue.is_wrong, clue.step.number), default=None)
     if first is None or not first.is_wrong:
-        return None, excerpts(clues, lines_max)
+        seen: set[SourceLine] = set()
+        code = excerpts(clues, lines_max, seen)
+        shown = {clue.step for clue in code}
+        main, others = ([step for step in steps if step not in shown] for steps in calls)
+        room = lines_max - sum(map(len, code.values()))
+        return None, code | handler_listings(main, others, room, seen)
     suspect = excerpt(first, lines_max - 2)
     return suspect, {first: [heading(suspect), *suspect.code]}
 
@@ -320,11 +354,12 @@ def _diagnosis(
     code: Mapping[Clue, list[str]],
     facts: tuple[list[str], list[str]],
     whole: list[str],
+    opening: str = NO_SUSPECT,
 ) -> Diagnosis:
     """Assemble a report. The `facts` go above and below the code, but a suspect comes first."""
     listings = [line for lines in code.values() for line in lines]
     above, below = facts
-    parts = [listings, [*above, *below]] if suspect else [[NO_SUSPECT, *above], listings, below]
+    parts = [listings, [*above, *below]] if suspect else [[opening, *above], listings, below]
     return Diagnosis(
         summary,
         (suspect,) if suspect else (),

@@ -10,6 +10,8 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
+from clusterlab.replay.diagnosing.stall_loop import Loop
+from clusterlab.replay.diagnosing.stall_way_in import way_in
 from clusterlab.replay.diagnosing.stalls import BEFORE_THE_RUN, Stall
 from clusterlab.replay.diagnosing.walkthrough import brief_changes
 from clusterlab.replay.source_lines import WIDTH, is_framework_field
@@ -42,7 +44,9 @@ class StallStory:
 
     def __init__(self, stall: Stall) -> None:
         self._stall = stall
-        lines = {step.event.seq: self._step_line(step) for step in stall.way_in}
+        self.loop = Loop(stall)
+        self.way_in = way_in(stall, self.loop)
+        lines = {step.event.seq: self._step_line(step) for step in self.way_in}
         lines |= {event.seq: self._event_line(event) for event in stall.few_faults}
         if stall.lapse is not None:
             line = self._step_line(stall.lapse)
@@ -52,7 +56,7 @@ class StallStory:
             text = lines.get(line.seq, line).text
             lines[line.seq] = line._replace(text=f"{text} {self._futures()}")
         self._way_in = sorted(lines.values())
-        self._loop = [self._step_line(step) for step in stall.loop]
+        self._loop = [self._step_line(step) for step in self.loop.steps]
 
     def story(self, end: str) -> Story:
         """Return the sentences for a guided replay, which ends with `end`."""
@@ -126,24 +130,23 @@ class StallStory:
     def _futures(self) -> str:
         count = self._stall.cause.futures
         return (
-            f"Until then, the run could finish. From here, none of {count} futures without further "
-            "faults does."
+            f"Of {count} futures without further faults, most finish from just before this, and "
+            "none from here."
         )
 
     def _repeats(self) -> str:
         count = len(self._loop)
         steps = "this step keeps" if count == 1 else f"these {count} steps keep"
-        is_partial = "loop_from" in self._stall.trace.meta and count < len(self._stall.repeating)
-        return f"In the end, {steps} repeating{', among others' if is_partial else ''}"
+        return f"In the end, {steps} repeating{', among others' if self.loop.is_partial else ''}"
 
     def _outcome(self) -> Iterator[str]:
         stall = self._stall
         if stall.is_deadlock:
             verdict = "This is a deadlock" if stall.lapse is None else "Nothing more can happen"
             yield f"{verdict}: no message is in flight, and no timer is set."
-        elif stall.stuck and stall.is_left_alone:
+        elif stall.stuck and self.loop.ignores_stuck_node:
             yield f"{stall.stuck} has no timer, and the other nodes send it nothing."
-        if stall.cause.turn_ms == BEFORE_THE_RUN:
+        if stall.cause.turn_ms == BEFORE_THE_RUN and stall.whole_trace.has_faults():
             futures = pluralize(stall.cause.futures, "run")
             ends = "finishes" if stall.lapse is None else "satisfies the property"
             yield f"No temporary fault is to blame: none of {futures} without them {ends} either."
@@ -153,7 +156,7 @@ class StallStory:
         stall = self._stall
         if stall.is_deadlock:
             return "nothing more happens"
-        own = [step for step in stall.repeating if stall.stuck in (None, step.node)]
+        own = [step for step in self.loop.repeating if stall.stuck in (None, step.node)]
         inputs = [step.message for step in own if step.message is not None]
         outputs = [data["msg"] for step in own for data in step.sends]
 

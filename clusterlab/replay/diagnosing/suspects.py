@@ -17,6 +17,7 @@ from clusterlab.replay.source_lines import (
     listing,
     upper_layer,
 )
+from clusterlab.replay.steps import RecordedStep
 from clusterlab.replay.story import describe_input
 
 MESSAGE_MAX = 80
@@ -82,22 +83,30 @@ def excerpt(clue: Clue, lines_max: int, seen: Collection[SourceLine] = ()) -> Su
     return Suspect(step.number, step.node, clue.reason, tuple(marked), lines, (*title, *code))
 
 
-def excerpts(clues: Iterable[Clue], lines_max: int) -> dict[Clue, list[str]]:
-    """List the code of as many steps as fit into some lines, preferring the first steps."""
+def title_of(step: RecordedStep) -> str:
+    """Return the line above a step's code."""
+    if not step.number:
+        return f"{step.node} starts."
+    return f"Step {step.number}: {describe_input(step.event, MESSAGE_MAX, exact=True)}."
+
+
+def excerpts(
+    clues: Iterable[Clue], lines_max: int, seen: set[SourceLine] | None = None
+) -> dict[Clue, list[str]]:
+    """List the code of as many steps as fit into some lines, preferring the first steps.
+
+    The lines that are listed are added to `seen`.
+    """
     found: dict[Clue, list[str]] = {}
-    seen: set[SourceLine] = set()
+    seen = set() if seen is None else seen
     for clue in list(dict.fromkeys(clues))[:CANDIDATES_MAX]:
         if any(clue.step is other.step for other in found):
             continue
         room = lines_max - 1 - bool(clue.reason)
         if room > 2 and (shown := excerpt(clue, room, seen)).executed:
-            title, *code = shown.code if shown.step else (f"{shown.node} starts.", *shown.code)
+            code = shown.code[1:] if shown.step else shown.code
             reason = [f"  {clue.reason}."] if clue.reason else []
-            found[clue] = [
-                f"Step {shown.step}: {title.strip()}" if shown.step else title,
-                *reason,
-                *code,
-            ]
+            found[clue] = [title_of(clue.step), *reason, *code]
             lines_max -= len(found[clue])
             seen.update(shown.executed)
     return found

@@ -15,7 +15,13 @@ from clusterlab.core.display.words import join_with_and
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.spec import Buy, Put
-from clusterlab.core.trace_events import AFTER_THE_FAULTS, AnyEvent, InvokeEvent, StateEvent
+from clusterlab.core.trace_events import (
+    AFTER_THE_FAULTS,
+    WITHOUT_FAULTS,
+    AnyEvent,
+    InvokeEvent,
+    StateEvent,
+)
 from clusterlab.replay.agreement import OUTPUTS, STEPS
 from clusterlab.replay.changes import glimpse
 from clusterlab.replay.explaining import aspects, why, why_replicas, why_results
@@ -220,7 +226,8 @@ class Explainer:
             return self._written(point)[1]
         reported, *context = why_results.violation(history, event, text)
         is_server = event.node in self.trace.meta.get("servers", ())
-        is_liveness = AFTER_THE_FAULTS in text  # then the last step isn't to blame
+        # The last step isn't to blame for a lack of progress.
+        is_liveness = AFTER_THE_FAULTS in text or WITHOUT_FAULTS in text
         if is_server and event.kind in (*STEPS, *OUTPUTS, "restart") and not is_liveness:
             step = history.step_of(event)
             if aspects.log_of(step.after).entries:
