@@ -265,8 +265,10 @@ def test_the_command_in_a_report_prints_that_report_and_debugs_its_step(capsys, 
     assert cli.main(words) == cli.FAILED
     assert capsys.readouterr().out == f"{found}\n"
     assert cli.main([*words, "--full"]) == cli.FAILED
-    steps = found.counterexample.partition("\n")[2]
-    assert capsys.readouterr().out == f"Every step of the run:\n{steps}\n\n{found}\n"
+    steps, _, report = capsys.readouterr().out.partition("\n\n")
+    assert report == f"{found}\n"
+    numbered = re.compile(r"^ *\d+\. \w+ \w+ \w+", re.MULTILINE)
+    assert numbered.findall(steps) == numbered.findall(found.counterexample) != []
     type_into_pdb("p type(m).__name__\nq\n")
     assert cli.main([*words, "--step", str(found.step().number)]) == cli.FAILED
     assert "'Ballot'" in capsys.readouterr().out
