@@ -136,7 +136,7 @@ class Player(Control[SimEngine]):
             return call.result
 
     def _pursue(self, goal: _Goal, wait: Wait) -> None:
-        """Return when a goal is met or its deadline has come, whoever moves the time."""
+        """Return when a goal is met or its deadline has come, in any of the three modes."""
         self._follow_playback(goal, wait)
         if not goal.is_settled:
             self.check_running()

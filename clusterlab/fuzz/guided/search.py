@@ -228,7 +228,7 @@ def _lasting_seeds(models: Sequence[Model], first_seed: int) -> Iterator[int]:
         if _has_lasting_faults(model)
     }
     for case in count() if claims else ():
-        index = max(claims, key=claims.__getitem__)
+        index = max(claims, key=lambda each: claims[each])
         if case >= 2 * claims[index][0]:
             index = random.choice(list(claims))
         yield _seed_for(index, len(models), partial(lasting_seed, case=case), random)
