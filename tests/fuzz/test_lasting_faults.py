@@ -1,5 +1,6 @@
 """Progress under faults that never end, and in quiet runs that nothing repairs by accident."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -80,6 +81,13 @@ def test_a_model_must_survive_only_the_faults_that_it_names(fault):
     report = deep_search(listeners(all_are_connected, fault), 8, model_check=False)
     assert report.property == "Heard"
     assert "one fault lasts: " in report.explanation
+
+
+def test_an_explanation_names_the_running_nodes_that_it_leaves_out():
+    model = listeners(lambda state: f"only {len(state.up)} nodes are up", "partial-partition")
+    explanation = run_seed(model, seed=lasting_seed(0, 0)).violation.explanation
+    left_out, count = re.search(r"not counting (.*), only (\d) nodes", explanation).groups()
+    assert sum(name in left_out.split() for name in NAMES) + int(count) == len(NAMES)
 
 
 def test_plain_fuzzing_claims_nothing_about_lasting_faults():

@@ -32,6 +32,7 @@ from clusterlab.fuzz import diagnose, play_scenario
 from clusterlab.fuzz.run import runner_for
 from clusterlab.protocols.client import Reply
 from clusterlab.replay.diagnosing.diagnosis import diagnose_stall, diagnose_trace
+from clusterlab.replay.diagnosing.stalls import Cause
 from clusterlab.replay.source_lines import ExecutedLine, SourceLine, listing
 from clusterlab.replay.story import explain_run
 from clusterlab.views.finding import ViolationDisplay
@@ -165,6 +166,13 @@ def test_a_report_lists_three_faults():
     faults = ["Faults:", "first", "second", "third", "The network heals."]
     report = str(diagnose_stall(run.trace, log.NeverVotes.group(), "", run.duration_ms, faults))
     assert "\n".join(faults) in report
+
+
+def test_a_long_list_of_faults_keeps_its_last_ones():
+    run = runner_for(log.STALLS).run(1, [])
+    faults = ["Faults:", *(f"fault {n}" for n in range(9)), "The network heals."]
+    found = diagnose_stall(run.trace, run.trace.nodes, "", run.duration_ms, faults, cause=Cause())
+    assert found.preface == ["Faults:", "  (7 earlier lines)", *faults[-3:]]
 
 
 def test_a_change_is_attributed_to_the_line_that_made_it():

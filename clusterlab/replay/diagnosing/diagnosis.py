@@ -281,7 +281,7 @@ def diagnose_stall(
         text = f"Step {departure.step.number} differs from the base class. {departure.reason}."
         opening = fill(text, WIDTH)
         clues[:0] = leads_from_departure(stall, departure._replace(reason=""))
-    calls = handler_calls(stall, in_story) if departure is None else ([], [])
+    calls = handler_calls(stall, story.loop, story.way_in) if departure is None else ([], [])
     code_lines = BODY_LINES - len(facts) - len(opening.splitlines()) - 2
     short, full = (
         _diagnosis(summary, trace, steps, *_code(clues, room, calls), (lines, []), whole, opening)

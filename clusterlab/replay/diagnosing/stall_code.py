@@ -51,7 +51,8 @@ def leads(stall: Stall, loop: Loop) -> Iterator[Clue]:
 def leads_from_departure(stall: Stall, departure: Clue) -> Iterator[Clue]:
     """Follow a step that the base class would take differently back to what decided it.
 
-    That is the last write to each field that the subclass tests, and the node's other overrides.
+    That is the last write to each field that the subclass tests. The other overrides follow, on
+    the same node or on the stuck one.
     """
     yield departure
     decision = departure.step
@@ -70,8 +71,9 @@ def leads_from_departure(stall: Stall, departure: Clue) -> Iterator[Clue]:
             reason = f"This is {write.node}'s last change to {name} before step {decision.number}"
             yield Clue(write, reason, fields=frozenset([field]))
             since = min(since, own.index(write) + 1)
+    at_stuck = (step for step in reversed(stall.steps) if step.node == stall.stuck and step.input)
     yield from _overrides(
-        first_of_each([*own[since:], *reversed(own[:since])], stall.kind_of),
+        first_of_each([*own[since:], *reversed(own[:since]), *at_stuck], stall.kind_of),
         shown=[one.call.function for one in executed],
     )
 
@@ -85,11 +87,12 @@ def _changes(step: RecordedStep, field: str, stuck: NodeId | None) -> bool:
 
 
 def handler_calls(
-    stall: Stall, story: Sequence[RecordedStep]
+    stall: Stall, loop: Loop, way_in: Sequence[RecordedStep]
 ) -> tuple[list[RecordedStep], list[RecordedStep]]:
     """Return one call of each handler in a story, and then a call of each kind in the whole run.
 
-    A call from the time in which the stuck node waits comes first, and then the closest one.
+    A call from the time in which the stuck node waits comes first, and then the closest one. But
+    on other nodes, a call that repeats matters more than an earlier one.
     """
     began = stall.wait_began.number if stall.wait_began is not None else 0
 
@@ -97,8 +100,10 @@ def handler_calls(
         calls = (step for step in steps if step.input is not None)
         return sorted(calls, key=lambda s: (s.number < began, stall.distance(s), -s.number))
 
-    others = first_of_each(ranked(stall.steps), stall.kind_of)
-    return first_of_each(ranked(story), handler_of), others
+    story = ranked([*loop.steps, *way_in])
+    story.sort(key=lambda step: step.node != stall.stuck and step not in loop.steps)
+    main = first_of_each(story, handler_of)
+    return ranked(main), first_of_each(ranked(stall.steps), stall.kind_of)
 
 
 def _overrides(steps: Iterable[RecordedStep], shown: Iterable[str] = ()) -> Iterator[Clue]:
