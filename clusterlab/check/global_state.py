@@ -93,19 +93,19 @@ class SortedSet(frozenset[Any]):
 
     @override
     def __and__(self, other: AbstractSet[Any]) -> SortedSet:
-        return _sorted(super().__and__(other))
+        return SortedSet(frozenset(self) & other)
 
     @override
     def __or__(self, other: AbstractSet[Any]) -> SortedSet:
-        return _sorted(super().__or__(other))
+        return SortedSet(frozenset(self) | other)
 
     @override
     def __sub__(self, other: AbstractSet[Any]) -> SortedSet:
-        return _sorted(super().__sub__(other))
+        return SortedSet(frozenset(self) - other)
 
     @override
     def __xor__(self, other: AbstractSet[Any]) -> SortedSet:
-        return _sorted(super().__xor__(other))
+        return SortedSet(frozenset(self) ^ other)
 
     @override
     def intersection(self, *others: Iterable[Any]) -> SortedSet:
@@ -122,10 +122,6 @@ class SortedSet(frozenset[Any]):
     @override
     def __repr__(self) -> str:
         return f"{{{', '.join(map(repr, self))}}}" if self else "set()"
-
-
-def _sorted(result: Any) -> Any:
-    return result if result is NotImplemented else SortedSet(result)
 
 
 class RecordingView(NodeView):
