@@ -23,11 +23,11 @@ Multiprocess Programs" (1977). A ghost variable, called an auxiliary variable by
 """
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from pkgutil import resolve_name
 from types import FunctionType
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, Protocol, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
@@ -134,6 +134,28 @@ class OnRequest(Property):
     """
 
     request: Callable[[NodeId], Message]
+
+
+class Voters(Protocol):
+    """A configuration of a cluster whose members change."""
+
+    def is_voter(self, server: NodeId) -> bool:
+        """Whether a server's vote counts."""
+
+    def is_quorum(self, servers: Collection[NodeId]) -> bool:
+        """Whether these servers can make progress without the others."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class GivenQuorum(Property):
+    """A liveness property of a cluster whose members change, so no fixed number may stay down.
+
+    The fuzzer may leave servers down for as long as the rest are a quorum in all configurations of
+    every server. It restarts them as soon as they are needed.
+    """
+
+    configurations: Callable[[Any], Sequence[Voters]]
+    """Returns the configurations that a server uses or may return to, with the latest last."""
 
 
 def always(

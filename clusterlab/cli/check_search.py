@@ -14,6 +14,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
 from clusterlab.fuzz.effort import default_runs
+from clusterlab.fuzz.gaps import KEPT_DISKS, assumes_kept_disks
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.report import FuzzReport, Progress, with_variants
 
@@ -67,6 +68,9 @@ def _search_all(options: argparse.Namespace, show: Callable[[str], None]) -> Sea
         if more.violation is not None:
             return Searched(more, is_of_variants=True)
         report = with_variants(report, more)
+    is_built_in = ":" not in options.what or targets.user_class(options.what) is not None
+    if is_built_in and report.violation is None and assumes_kept_disks((*models, *variants)):
+        report.not_covered += (KEPT_DISKS,)
     if cls is None or not has_lab or _is_over(report):
         return Searched(report, options.variants)
     try:

@@ -15,7 +15,9 @@ from clusterlab.fuzz.guided.search import (
     GuidedSeeds,
     broadcast_seeds,
     crash_seeds,
+    majority_seeds,
     may_crash_in_steps,
+    may_lose_minority,
     may_outlast_restart,
     may_stall,
     may_stall_broadcasts,
@@ -43,6 +45,8 @@ LOOPS_SHARE = 0.05
 """The share for the search for endless runs, which is taken from them too."""
 PROGRESS_SHARE = 0.05
 """The share for quiet runs and lasting faults, likewise."""
+MAJORITIES_SHARE = 0.025
+"""The share for runs that leave a bare majority, likewise."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -84,7 +88,8 @@ def deep_search(
     If the model has liveness properties, another half as many runs look only for stalls, before the
     model checker. A **quiet run** has one fault, such as a restart in the middle of a transfer, and
     no later election or request that could repair the damage. The others keep one of the model's
-    `Faults.lasting` in place while they wait.
+    `Faults.lasting` in place while they wait. If servers may stay down, a quarter as many runs
+    interrupt an election or a write, and leave a **bare majority** whose members disagree.
 
     At the very end, it looks for a **fair loop**: a run that repeats the same steps forever,
     although every message arrives in time and all randomness is fair.
@@ -128,9 +133,12 @@ def deep_search(
     situations_share, broadcasts_share, restarts_share, crashes_share, progress_share = shares
     fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
     loops_s = (seconds or 0.0) * LOOPS_SHARE if any(map(may_loop, given)) else 0.0
-    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares)) - loops_s
+    majorities_share = MAJORITIES_SHARE if any(map(may_lose_minority, given)) else 0.0
+    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares) - majorities_share) - loops_s
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
-    total = runs and runs + sum(map(bool, shares)) * (runs // 2)
+    total = runs and runs + sum(map(bool, shares)) * (runs // 2) + bool(majorities_share) * (
+        runs // 4
+    )
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
     def record_result(result: SeedResult) -> None:
@@ -141,11 +149,11 @@ def deep_search(
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
     passed: list[SeedResult] = []
 
-    def run_more(choose_seeds: _SeedChooser, share: float) -> list[SeedResult]:
-        """Run half as many seeds of another kind. Return their results if they all pass."""
+    def run_more(choose_seeds: _SeedChooser, share: float, divisor: int = 2) -> list[SeedResult]:
+        """Run `runs // divisor` seeds of another kind. Return their results if they all pass."""
         nonlocal report
         results: list[SeedResult] = []
-        count, limit_s = runs and runs // 2, (seconds or 0.0) * share
+        count, limit_s = runs and runs // divisor, (seconds or 0.0) * share
         done = report.seeds + len(passed)
         more = run(
             choose_seeds(given, count, limit_s, first_seed),
@@ -169,6 +177,8 @@ def deep_search(
             rare.record(result)
     if progress_share and not _is_over(report):
         report.progress_runs = len(run_more(progress_seeds, progress_share))
+    if majorities_share and not _is_over(report):
+        report.majority_runs = len(run_more(majority_seeds, majorities_share, divisor=4))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
     unexplored = _check_models(report, given, rare) if checks_first and not _is_over(report) else ()
     if broadcasts_share and not _is_over(report):

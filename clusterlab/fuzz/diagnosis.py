@@ -22,7 +22,8 @@ from clusterlab.core.spec import Spec
 from clusterlab.core.trace import FAULT_KINDS
 from clusterlab.core.values import canonical_key
 from clusterlab.fuzz.base_class import departures, departures_in_stall
-from clusterlab.fuzz.guided.seeds import is_loop_seed
+from clusterlab.fuzz.guided.bare_majorities import changes_membership
+from clusterlab.fuzz.guided.seeds import is_loop_seed, is_majority_seed
 from clusterlab.fuzz.programs import describe_failure, runs_programs
 from clusterlab.fuzz.run import SeedRun, runner_for
 from clusterlab.fuzz.shrinker.passes import ProgressCallback
@@ -146,6 +147,8 @@ def _describe_faults(model: Model, run: SeedRun, shrunk: ShrunkSchedule) -> list
     servers = "all servers are up"
     if model.faults.failures == "crash-stop":
         servers = "crashed servers stay down"
+    elif is_majority_seed(run.seed) and changes_membership(model):
+        servers = "crashed servers stay down unless a configuration needs them"
     elif tolerated := model.faults.tolerated_failures:
         servers = f"at most {pluralize(tolerated, 'server')} may stay down"
     return [*listed, f"The network heals at {model.faults.fault_phase_ms:.0f} ms, and {servers}."]

@@ -15,6 +15,7 @@ from clusterlab.check.model.faults import (
     allows_clock_drift,
     allows_clock_jumps,
 )
+from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import has_replica_state
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.faults import (
@@ -44,6 +45,9 @@ KINDS = (
     DELAYS,
 )  # fmt: skip
 """The kinds of faults that `Faults` can allow, in the order in which a report lists them."""
+
+KEPT_DISKS = "lost disks, because every server restarts with its disk"
+"""The gap of a built-in check that rules out disk loss, which its user didn't choose."""
 
 SEEDS_PER_MODEL_MIN = 30
 """If one of several models ran this often, a fault that it never got is not just bad luck."""
@@ -256,6 +260,13 @@ def describe_gaps(runs_by_model: Sequence[Sequence[RunCoverage]]) -> Iterator[st
             f"{'model' if len(unused) == 1 else 'models'} {_first_names(unused)} of "
             f"{len(runs_by_model)}, which no seed ran"
         )
+
+
+def assumes_kept_disks(models: Sequence[Model]) -> bool:
+    """Whether servers with durable fields restart, but none of the models lets one lose them."""
+    restarting = [model for model in models if model.faults.allows(Kill, Restart)]
+    has_disks = any(server._durable for model in restarting for server in model.servers())
+    return has_disks and all(model.faults.restarts == "keep" for model in restarting)
 
 
 def were_all_idle(runs: Iterable[RunCoverage]) -> bool:

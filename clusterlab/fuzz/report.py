@@ -34,7 +34,7 @@ from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.diagnosis import debug_command, diagnose
 from clusterlab.fuzz.futures import FUTURES_STEPS_MAX, cause_of_stall
-from clusterlab.fuzz.gaps import describe_gaps, describe_tracebacks, were_all_idle
+from clusterlab.fuzz.gaps import KEPT_DISKS, describe_gaps, describe_tracebacks, were_all_idle
 from clusterlab.fuzz.line_coverage import SourceLine, unexecuted_ranges
 from clusterlab.fuzz.own_lines import record_own_lines, untested_own_lines
 from clusterlab.fuzz.programs import runs_programs
@@ -148,6 +148,8 @@ class FuzzReport(Result):
     crash_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
     progress_runs: int = field(default=0, repr=False, kw_only=True)
+    """:meta private:"""
+    majority_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
@@ -419,6 +421,9 @@ class FuzzReport(Result):
         if self.progress_runs:
             runs = pluralize(self.progress_runs, "more run")
             lines.append(f"Quiet runs and lasting faults: {runs} found no violation.")
+        if self.majority_runs:
+            runs = pluralize(self.majority_runs, "more run")
+            lines.append(f"Bare majorities: {runs} with diverged servers found no violation.")
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
@@ -588,7 +593,7 @@ def without_statistics(report: FuzzReport) -> str:
 
 def _run_count(report: FuzzReport) -> int:
     further = report.situation_runs, report.broadcast_runs, report.restart_runs, report.crash_runs
-    return report.seeds + sum(further) + report.progress_runs
+    return report.seeds + sum(further) + report.progress_runs + report.majority_runs
 
 
 def in_brief(report: FuzzReport) -> str:
@@ -603,10 +608,12 @@ def in_brief(report: FuzzReport) -> str:
             "a high count or a long wait, or nothing calls their method. If a line needn't run, "
             "delete it or end it with `# pragma: no cover`."
         )
-    return (
-        f"{verdict_of(report)}\nEvery line of your methods ran. To search twice as long, pass "
-        f"--runs {2 * report.seeds}. Pass --pairs for the statistics."
+    gaps = [f"Not covered: {KEPT_DISKS}."] if KEPT_DISKS in report.not_covered else []
+    advice = (
+        f"Every line of your methods ran. To search twice as long, pass --runs {2 * report.seeds}. "
+        "Pass --pairs for the statistics."
     )
+    return "\n".join([verdict_of(report), *gaps, advice])
 
 
 def _brief_violation(report: FuzzReport) -> str:

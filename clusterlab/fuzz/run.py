@@ -50,6 +50,7 @@ from clusterlab.fuzz.fault_plan import (
 )
 from clusterlab.fuzz.gaps import WORK, RunCoverage, allowed_faults, measure_coverage
 from clusterlab.fuzz.guided.adversary import Adversary, AllowedFaults
+from clusterlab.fuzz.guided.bare_majorities import CHANGES, changes_membership, has_quorum
 from clusterlab.fuzz.guided.lasting_faults import LastingCase, LastingFault
 from clusterlab.fuzz.guided.quiet_runs import operation_count
 from clusterlab.fuzz.guided.run import GuidedRun
@@ -58,6 +59,7 @@ from clusterlab.fuzz.guided.seeds import (
     is_crash_seed,
     is_delay_seed,
     is_loop_seed,
+    is_majority_seed,
     lasting_case,
     quiet_case,
     root_of,
@@ -368,8 +370,12 @@ class _Run:
         if (case := lasting_case(seed)) is not None and self.faults.lasting:
             self.lasting_case = LastingCase(self.faults, Random(f"lasting {self.root_seed}"), case)
         self.lasting: LastingFault | None = None
-        self.is_quiet = quiet_case(seed) is not None or self.lasting_case is not None
+        self.is_quiet = (
+            quiet_case(seed) is not None or self.lasting_case is not None or is_majority_seed(seed)
+        )
         """Whether the run avoids the crashes and operations that could end a stall by accident."""
+        self.follows_quorums = is_majority_seed(seed) and changes_membership(self.model)
+        """Whether the configurations say who may stay down, instead of `tolerated_failures`."""
 
     def run(self, until_ms: float = inf) -> SeedRun:
         """Run the fault phase and the recovery phase, and then check the history."""
@@ -543,6 +549,7 @@ class _Run:
         phase_ms, operations = self.faults.fault_phase_ms, self.model.invoke
         if self._spares_operations():
             count = operation_count(self.model, quiet_case(self.seed), random)
+            count = CHANGES if self.follows_quorums else count
             chosen = random.choices(operations, k=count) if count else []
             return [(random.uniform(0.2, 0.8) * phase_ms, pair) for pair in chosen]
         last = random.uniform(0, phase_ms)  # so some runs get a burst
@@ -602,7 +609,7 @@ class _Run:
         if self.is_quiet or is_chain_seed(self.seed):
             down = [name for name in crashable if world.health(name) == "dead"]
             tolerated = 0 if self.lasting else self.faults.tolerated_failures
-            left_down, checks_liveness = down[:tolerated], True
+            left_down, checks_liveness = down if self.follows_quorums else down[:tolerated], True
         if self.guided is not None and self.guided.situations is not None:
             away = [name for name in self.guided.situations.away if name in crashable]
             left_down, checks_liveness = away[: self.faults.tolerated_failures], True
@@ -665,6 +672,8 @@ class _Run:
                 _submit_requests(world, pending, turn)
                 turn += 1
             world.advance_to(world.now_ms + LIVENESS_POLL_MS)
+            if self.follows_quorums and not has_quorum(self.model, world, left_down):
+                left_down = ()
             # A crash that was scheduled for a node's next step may have only just happened.
             if any(world.health(node) == "dead" for node in world.servers if node not in left_down):
                 self._heal(world, except_for=left_down)

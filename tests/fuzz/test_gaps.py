@@ -421,3 +421,10 @@ def test_the_budget_of_one_timer_is_described_in_words(limit, end):
 
     report = explore([Bell("n1")], timers={"Chime": limit}, check_determinism=False)
     assert f"runs in which the timer Chime {end}" in report.not_covered
+
+
+@pytest.mark.long
+def test_a_built_in_check_says_that_no_disk_was_lost(command):
+    gap = "Not covered: lost disks, because every server restarts with its disk."
+    assert gap in command("check", "raft", "--seeds", "1")
+    assert gap not in command("check", "bully", "--seeds", "1")

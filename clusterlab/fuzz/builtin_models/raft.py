@@ -28,6 +28,7 @@ from clusterlab.check.model.model import Clients, Model
 from clusterlab.check.properties import (
     FAULTS_STOPPED,
     Ghost,
+    GivenQuorum,
     OnRequest,
     PredicateResult,
     Property,
@@ -136,14 +137,19 @@ def CONVERGES(state: GlobalState) -> PredicateResult:
     return leader if isinstance(leader, str) else _all_follow(leader, servers)
 
 
-@eventually("MembersConverge", within_ms=2 * CONVERGENCE_MS)
-def MEMBERS_CONVERGE(state: GlobalState) -> PredicateResult:
+def _members_converge(state: GlobalState) -> PredicateResult:
     """The current members agree on a leader and have committed the leader's whole log."""
     servers = [node for node in state.having("current_term", "config") if node.id in state.up]
     leader = sole_leader(servers)
     if isinstance(leader, str):
         return leader
     return _all_follow(leader, (state[name] for name in leader.config.servers if name in state.up))
+
+
+MEMBERS_CONVERGE = GivenQuorum(
+    **vars(eventually("MembersConverge", _members_converge, within_ms=2 * CONVERGENCE_MS)),
+    configurations=lambda server: server.configurations,
+)
 
 
 @eventually("MembershipChangeEnds", within_ms=2 * CONVERGENCE_MS)

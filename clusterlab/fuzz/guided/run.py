@@ -15,6 +15,7 @@ from clusterlab.core.node import Node
 from clusterlab.core.replica import epoch_number, split_entry
 from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.fuzz.guided.adversary import Adversary, Plan, Wait
+from clusterlab.fuzz.guided.bare_majorities import BareMajority
 from clusterlab.fuzz.guided.leader_attacks import LeaderAttacks
 from clusterlab.fuzz.guided.observer import ObservedStep
 from clusterlab.fuzz.guided.partial_broadcasts import PartialBroadcasts
@@ -24,6 +25,7 @@ from clusterlab.fuzz.guided.seeds import (
     branches_of,
     is_broadcast_seed,
     is_delay_seed,
+    is_majority_seed,
     is_restart_seed,
     quiet_case,
     root_of,
@@ -52,6 +54,9 @@ class GuidedRun:
         self.situations: Situations | None = None
         if (case := quiet_case(seed)) is not None:
             adversary.start(QuietRun(adversary, self._random, case, model, reached).plan())
+            return
+        if is_majority_seed(seed):
+            adversary.start(BareMajority(adversary, self._random, model).plan())
             return
         adversary.on_step = self._record
         if (case := situation_case(seed)) is not None:

@@ -15,6 +15,7 @@ from random import Random
 
 from clusterlab.check.model.model import Model
 from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage, Restart
+from clusterlab.fuzz.guided.bare_majorities import changes_membership
 from clusterlab.fuzz.guided.seeds import (
     BRANCH_BASE,
     POSITIONS,
@@ -27,6 +28,7 @@ from clusterlab.fuzz.guided.seeds import (
     crash_seed,
     delay_seed,
     lasting_seed,
+    majority_seed,
     quiet_seed,
     restart_seed,
     situation_seed,
@@ -232,6 +234,23 @@ def _lasting_seeds(models: Sequence[Model], first_seed: int) -> Iterator[int]:
         if case >= 2 * claims[index][0]:
             index = random.choice(list(claims))
         yield _seed_for(index, len(models), partial(lasting_seed, case=case), random)
+
+
+def may_lose_minority(model: Model) -> bool:
+    """Whether a model allows partitions, and requires progress while some servers stay down."""
+    faults = model.faults
+    has_spares = faults.tolerated_failures > 0 or changes_membership(model)
+    has_faults = faults.loses_messages and faults.allows(Link, Restart)
+    return has_spares and has_faults and _requires_progress(model) and len(model.servers()) > 2
+
+
+def majority_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield the seeds of runs that leave a bare majority. The limits are those of `GuidedSeeds`."""
+    first_root = Random(f"majorities {first_seed}").randrange(BRANCH_BASE)
+    seeds = map(majority_seed, count(first_root))
+    return _suitable_seeds(seeds, models, may_lose_minority, _run_numbers(runs, seconds))
 
 
 def _seed_for(index: int, model_count: int, seed_of: Callable[[int], int], random: Random) -> int:

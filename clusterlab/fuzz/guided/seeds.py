@@ -15,6 +15,7 @@ No branch starts at the last four positions. They mark runs that follow a plan o
 | crash | 998 | 2 | `step_crashes.py` |
 | delay | 998 | 3 | `uneven_delays.py` |
 | chain | 998 | 4 | `step_crashes.py` |
+| majority | 998 | 5 | `bare_majorities.py` |
 | loop | 998 | 9 | `check/loops/walks.py` |
 | quiet | 997 | the case | `quiet_runs.py` |
 | lasting | 996 | the case | `lasting_faults.py` |
@@ -136,6 +137,16 @@ def delay_seed(root: int) -> int:
 def is_delay_seed(seed: int) -> bool:
     """Whether `delay_seed` can return this seed."""
     return branches_of(seed) == [Branch(POSITIONS - 2, 3)]
+
+
+def majority_seed(root: int) -> int:
+    """Return the seed of a run in which the servers diverge, and only a bare majority is left."""
+    return branched(-(root % (BRANCH_BASE - 1) + 1), Branch(POSITIONS - 2, 5))
+
+
+def is_majority_seed(seed: int) -> bool:
+    """Whether `majority_seed` can return this seed."""
+    return branches_of(seed) == [Branch(POSITIONS - 2, 5)]
 
 
 def loop_seed(root: int) -> int:
