@@ -10,6 +10,7 @@ from clusterlab import (
     Faults,
     Message,
     Model,
+    Network,
     Node,
     Timer,
     Trace,
@@ -70,6 +71,29 @@ def test_views_of_a_stall_mark_the_last_repetition_of_its_loop(tmp_path):
     shown = ViolationDisplay.of(report)
     assert "never sends it again" in str(shown.story)
     assert "loop_from" in shown.data()
+
+
+def test_a_message_is_called_resent_only_if_its_own_sender_sent_it_before():
+    class Hello(Message):
+        pass
+
+    class Greeter(Node):
+        greetings: int
+        is_greeted: bool = volatile(False)
+
+        def on_start(self):
+            for _ in range(self.greetings):
+                self.send("c", Hello())
+
+        def on_hello(self, src, m):
+            self.is_greeted = True
+
+    nodes = [Greeter("a", greetings=1), Greeter("b", greetings=2), Greeter("c", greetings=0)]
+    cluster = Cluster(nodes, engine="sim", network=Network(loss=1.0))
+    cluster.run(100)
+    text = " ".join(diagnose_stall(cluster.trace, nodes, "c isn't greeted", 100, ()).body.split())
+    assert text.count("is lost") == 3
+    assert re.findall(r"The resent Hello\(\) from (.)", text) == ["b"]
 
 
 def test_a_stall_in_which_nothing_happens_is_a_deadlock():

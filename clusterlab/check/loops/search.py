@@ -137,8 +137,8 @@ class LoopSearch(NamedTuple):
                     return []
                 undecided[loop.goal.prop.name] = None
         return [
-            f"whether {name} holds with real timers: it fails in a fair loop, but the simulator "
-            "found no way to repeat that loop with punctual timers and bounded delays"
+            f"a loop in which {name} fails, but which seems to need early timeouts or bad luck "
+            "forever (`clusterlab check --assumptions` looks for such runs, and shows them)"
             for name in undecided
         ]
 

@@ -1,5 +1,6 @@
 """Tell a stall in a few sentences: what went wrong for the stuck node, and what repeats since."""
 
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from textwrap import wrap
@@ -91,7 +92,7 @@ class StallStory:
     def _pattern(self) -> str:
         turn, ending = self._stall.turn, self._ending(self._stall.stuck and "the stuck node")
         if turn is not None and turn.kind == "drop":
-            resent = "a resent " if self._was_lost_before(turn) else ""
+            resent = "a resent " if self._was_resent(turn) else ""
             return f"after {resent}{type(turn.data['msg']).__name__} is lost, {ending}"
         return f"after a crash, {ending}" if self._stall.turns_at_crash else ending
 
@@ -109,23 +110,30 @@ class StallStory:
     def _loss(self, event: AnyEvent) -> str:
         assert event.kind == "drop"
         src, message = event.data["src"], event.data["msg"]
-        resent = "The resent " if self._was_lost_before(event) else ""
+        resent = "The resent " if self._was_resent(event) else ""
         why = f", because {event.node} is down" if event.data["why"] == "dead" else ""
         text = f"{resent}{_short(message)} from {src} to {event.node} is lost{why}"
-        is_resent = any(
-            sent.node == src and sent.data["dst"] == event.node and equal(sent.data["msg"], message)
-            for sent in self._stall.whole_trace.of("send")
-            if sent.seq > (event.cause or event.seq)
-        )
-        return text if is_resent else f"{text}, and {src} never sends it again"
+        _, later = self._sends_of(event)
+        return text if later else f"{text}, and {src} never sends it again"
 
-    def _was_lost_before(self, loss: AnyEvent) -> bool:
+    def _was_resent(self, loss: AnyEvent) -> bool:
+        """Whether a lost message had been sent on its link before, and lost there too."""
         assert loss.kind == "drop"
-        return any(
-            other.node == loss.node and equal(other.data["msg"], loss.data["msg"])
-            for other in self._stall.trace.of("drop")
-            if other.seq < loss.seq
-        )
+        so_far, _ = self._sends_of(loss)
+        lost = (event.cause for event in self._stall.trace.of("drop") if event.seq < loss.seq)
+        return not set(so_far[:-1]).isdisjoint(lost)
+
+    def _sends_of(self, loss: AnyEvent) -> tuple[list[int], list[int]]:
+        """Return the events that send a lost message on its link: up to this copy, and later."""
+        assert loss.kind == "drop"
+        link, message = (loss.data["src"], loss.node), loss.data["msg"]
+        sends = [
+            sent.seq
+            for sent in self._stall.whole_trace.of("send")
+            if (sent.node, sent.data["dst"]) == link and equal(sent.data["msg"], message)
+        ]
+        count = bisect_right(sends, loss.cause or loss.seq)
+        return sends[:count], sends[count:]
 
     def _futures(self) -> str:
         count = self._stall.cause.futures

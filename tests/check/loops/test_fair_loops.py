@@ -264,7 +264,7 @@ def test_a_loop_that_needs_an_early_timeout_is_no_violation():
 
     report = explore(model(Retrying("a"), timers=2))
     assert report.ok
-    assert "Not covered: whether Done holds with real timers" in str(report)
+    assert "Not covered: a loop in which Done fails, but which seems to need early" in str(report)
 
 
 @pytest.mark.parametrize("reduction", [{"symmetry": ("b", "c")}, {"partial_order": True}], ids=str)
