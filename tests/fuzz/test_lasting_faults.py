@@ -155,6 +155,20 @@ class ForgetsItsLeader(ProductionRaft):
         return m.next_term > self.current_term and self.is_up_to_date(request)
 
 
+class WaitsForItsSnapshot(ProductionRaft):
+    """If it times out with half a snapshot, it neither campaigns nor accepts the rest."""
+
+    def campaign(self):
+        if self.arriving is None:
+            super().campaign()
+        else:
+            self.role = "candidate"
+
+    def on_message(self, src, m):
+        if self.arriving is None or self.role != "candidate":
+            super().on_message(src, m)
+
+
 class KeepsItsLeases(MultiPaxos):
     def has_lost_quorum(self):
         return False
@@ -167,6 +181,7 @@ class KeepsItsLeases(MultiPaxos):
         ("NeverStepsDown", "Converges"),
         ("SkipsPreVote", "ElectionsStop"),
         ("KeepsItsLeases", "CaughtUp"),
+        pytest.param("WaitsForItsSnapshot", "Converges", marks=pytest.mark.long),
         pytest.param("AppendsNoNoOp", "Converges", marks=pytest.mark.long),
         pytest.param("ForgetsItsLeader", "ElectionsStop", marks=pytest.mark.long),
     ],

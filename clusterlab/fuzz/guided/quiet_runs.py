@@ -37,7 +37,7 @@ CASES = (
     ("milestones", "none"),
     ("operation", "crash sender"),
     ("election", "lose each"),
-    ("catch-up", "outage"),
+    ("catch-up", "isolate receiver"),
     ("last request", "lose each"),
     ("power cut", "none"),
     ("catch-up", "repeat each"),
@@ -52,7 +52,7 @@ CASES = (
     ("election", "restart receiver"),
     ("catch-up", "delay each"),
     ("operation", "outage"),
-    ("catch-up", "none"),
+    ("catch-up", "outage"),
 )
 """The episodes with their faults."""
 FIRST_CASES = 4
@@ -90,9 +90,10 @@ class QuietRun:
         self._latest_ms = LATEST_SHARE * model.faults.fault_phase_ms
         self._reached = reached
         self._has_operations = bool(model.invoke)
-        self._depth = 1 if case < FIRST_CASES else random.choice((1, 1, 2, 3))
+        isolates = self._fault == "isolate receiver"  # a later write would repair what that breaks
+        self._depth = 1 if case < FIRST_CASES or isolates else random.choice((1, 1, 2, 3))
         """Which of the episode's steps the fault hits."""
-        self._is_late = random.random() < 0.5
+        self._is_late = random.random() < 0.5 or isolates
         self._traffic: Counter[str] = Counter()
         self._focus: NodeId | None = None
         """The server that the episode is about, if there is one."""
@@ -112,6 +113,7 @@ class QuietRun:
         }
         faults: dict[str, Callable[[], Plan]] = {
             "restart receiver": self._restart_receiver,
+            "isolate receiver": self._isolate_receiver,
             "crash receiver": self._crash_receiver,
             "crash sender": self._crash_sender,
             "outage": self._outage,
@@ -281,6 +283,13 @@ class QuietRun:
     def _restart_receiver(self) -> Plan:
         if step := (yield self._aim()):
             self._adversary.reboot(step.node)
+
+    def _isolate_receiver(self) -> Plan:
+        """Cut a server off for so long that its timeouts expire, with the episode half done."""
+        if step := (yield self._aim()):
+            self._adversary.block_only(links_between([step.node], self._sim.servers))
+            yield Wait(ELECTION_WAIT_MS)
+            self._adversary.block_only(())
 
     def _crash_receiver(self) -> Plan:
         if step := (yield self._aim()):
