@@ -1,6 +1,6 @@
 """Finds the moment after which a stalled run could no longer finish.
 
-This is the "critical transition" of MaceMC (Killian, Anderson, Jhala and Vahdat, NSDI 2007). A
+This is the "critical transition" of MaceMC (Killian, Anderson, Jhala and Vahdat, 2007). A
 future of a moment repeats the run up to that moment, ends all faults, and goes on with other random
 numbers. A binary search finds a moment from which no future finishes, although one does from the
 moment before it. That moment is reported only if it has a loss or a crash, and most futures from

@@ -18,9 +18,9 @@ This is how a message gets from `send` to its handler:
    receiver is paused, the entry waits on its host.
 4. `_run_step` passes the message to `handle_event`, which calls the receiver's handler.
 
-That is the fast path, for a link whose `Channel` has `healthy_delays`, which means that it is known
-to have no fault. On any other link, `_send` asks the network's `Switch` what becomes of the
-message, and `arrive` checks again whether the link and the receiver are up.
+That is the fast path, for a link whose `Channel` has cached its delays, because it is known to have
+no fault. On any other link, `_send` asks the network's `Switch` what becomes of the message, and
+`arrive` checks again whether the link and the receiver are up.
 """
 
 from collections.abc import Callable, Iterable, Mapping

@@ -138,7 +138,7 @@ class LoopSearch(NamedTuple):
                 undecided[loop.goal.prop.name] = None
         return [
             f"a loop in which {name} fails, but which seems to need early timeouts or bad luck "
-            "forever (`clusterlab check --assumptions` looks for such runs, and shows them)"
+            "forever (the option --assumptions of `clusterlab check` shows such runs)"
             for name in undecided
         ]
 

@@ -410,7 +410,8 @@ class StepReplayer(Observer):
 
     def undelivered(self) -> list[MessageId]:
         """Return the messages in flight, oldest first."""
-        return [*filter(self._is_in_flight, self._entries)]
+        found = (one for link in self._ids_by_link for one in self.undelivered_between(*link, None))
+        return sorted(found, key=lambda one: self._entries[one].number)
 
     def undelivered_between(
         self, src: NodeId | None, dst: NodeId, kind: str | None
