@@ -15,6 +15,7 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from clusterlab import Buy, Cluster
 from clusterlab.cli import USAGE, main
+from clusterlab.core.cluster import control_of
 from clusterlab.core.files.edits import apply_edits
 from clusterlab.course.lab_33_your_own_raft import assembly
 from clusterlab.course.lab_33_your_own_raft.finale import check_my_raft, load_my_raft, write_my_raft
@@ -386,7 +387,7 @@ def test_running_the_shops_cell_again_ends_the_old_shop(monkeypatch, request):
     cells = json.loads(path_of("labs", "33").read_text(encoding="utf-8"))["cells"]
     (cell,) = (text for one in cells if "own_shop = " in (text := "".join(one["source"])))
     shell.run_cell(cell, store_history=True).raise_error()
-    shell.user_ns["own_shop"].at_stop(stopped.set)
+    control_of(shell.user_ns["own_shop"]).at_stop(stopped.set)
     shell.run_cell(cell, store_history=True).raise_error()
     shell.user_ns["own_shop"].stop()
     assert stopped.wait(120)

@@ -54,7 +54,7 @@ FOUND = [
     ("CountsOldPromises", True, -137, "ProposalIsSafe"),
     ("IgnoresLeases", False, -6, "LeaseIsRespected"),
     ("CountsOldVotes", True, -48, "RepliesWereSent"),
-    ("ProposesOldestCommand", True, -1, "SlotProposalIsSafe"),
+    ("ProposesOldestCommand", True, -21, "SlotProposalIsSafe"),
     ("ReadsBeforeRecovery", True, -3, "ReadSeesEarlierBallots"),
     ("CountsOldAcks", True, -38, "MatchIndexIsTrue"),
     ("CountsOldBallots", True, -2, "VotesWereCast"),
