@@ -336,8 +336,9 @@ class LiveEngine(RealTimeEngine, RewindableEngine):
             if machine.gone and machine.name not in self._lost_machines:
                 self._lost_machines.add(machine.name)
                 nodes = [p.name for p in self.processes.all() if p.machine is machine]
+                along = f", along with {' and '.join(nodes)}" if nodes else ""
                 message = (
-                    f"The machine {machine.name} is gone, along with {' and '.join(nodes)}. The "
+                    f"The machine {machine.name} is gone{along}. The "
                     "other nodes keep running, but that machine's last events are missing from "
                     "the trace."
                 )

@@ -156,7 +156,7 @@ class SimEngine(RewindableEngine):
         """
         world = self.world
         while world.now_ms < end_ms and world.is_due(stop_ms):
-            self.advance(end_ms, steps_max=1)
+            self.advance(stop_ms, steps_max=1)
             if condition():
                 return True
         world.now_ms = max(world.now_ms, stop_ms)

@@ -13,6 +13,7 @@ import math
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import Any, override
 
 from clusterlab._runtime.locks import RLock
@@ -44,8 +45,15 @@ class _Goal:
     end_ms: float
     is_met: bool = False
     """Whether the condition has been true, even if it no longer is."""
-    is_settled: bool = False
-    """Whether playback has met the goal or reached the deadline, so that the wait is over."""
+
+
+class _Outcome(Enum):
+    """How a wait for a goal ended."""
+
+    MET = auto()
+    TIMED_OUT = auto()
+    NO_PLAYBACK = auto()
+    """There is no playback, or it ended first. So the waiting call has to move the time."""
 
 
 class Player(Control[SimEngine]):
@@ -92,17 +100,16 @@ class Player(Control[SimEngine]):
         # Let playback finish its tick. Don't wait for a `run` at full speed, which may be long.
         with nullcontext() if self._pacer is None else self.lock:
             self._is_stopped = True  # first, or a waiter would go on without playback
-            self.halt()
+            self.stop_pacer()
         self._run_stop_callbacks()
 
     # --- Calls that wait ---
 
     @override
     def run_to(self, until_ms: float) -> None:
-        goal = _Goal(lambda: False, until_ms)
         with Wait(self, f"{until_ms - self.now_ms:,.0f} ms of cluster time") as wait:
-            self._follow_playback(goal, wait)
-        if goal.is_settled:
+            outcome = self._wait_on_playback(_Goal(lambda: False, until_ms), wait)
+        if outcome is not _Outcome.NO_PLAYBACK:
             return
         if self.slow_motion is not None or until_ms - self.now_ms < PROGRESS_MS_MIN:
             for stop_ms in self._stops(until_ms):
@@ -122,8 +129,7 @@ class Player(Control[SimEngine]):
     ) -> None:
         goal = _Goal(bind(condition, self.cluster()), self.now_ms + limit_ms)
         with Wait(self, what, condition if fail_fast else None, limit_ms) as wait:
-            self._pursue(goal, wait)
-            if not goal.is_met:
+            if self._wait_for_goal(goal, wait) is _Outcome.TIMED_OUT:
                 is_at_rest = not self._engine.world.pending()
                 detail = ", and no messages or timers are pending" if is_at_rest else ""
                 raise wait.timeout_error(limit_ms, detail)
@@ -132,17 +138,20 @@ class Player(Control[SimEngine]):
     def _result_of(self, node: NodeId, operation: Message, limit_ms: float) -> Returned | None:
         with waiting_for(self, node, limit_ms) as wait:
             call = self.change(lambda engine: engine.submit(node, operation))
-            self._pursue(_Goal(lambda: call.result is not None, self.now_ms + limit_ms), wait)
+            goal = _Goal(lambda: call.result is not None, self.now_ms + limit_ms)
+            self._wait_for_goal(goal, wait)
             return call.result
 
-    def _pursue(self, goal: _Goal, wait: Wait) -> None:
+    def _wait_for_goal(self, goal: _Goal, wait: Wait) -> _Outcome:
         """Return when a goal is met or its deadline has come, in any of the three modes."""
-        self._follow_playback(goal, wait)
-        if not goal.is_settled:
-            self.check_running()
-            goal.is_met = self._check(goal) or self._step_toward(goal)
+        outcome = self._wait_on_playback(goal, wait)
+        if outcome is not _Outcome.NO_PLAYBACK:
+            return outcome
+        self.check_running()
+        is_met = self._evaluate(goal) or self._step_toward(goal)
+        return _Outcome.MET if is_met else _Outcome.TIMED_OUT
 
-    def _check(self, goal: _Goal) -> bool:
+    def _evaluate(self, goal: _Goal) -> bool:
         """Evaluate a goal's condition between two steps, unless it has been met already."""
         with self.lock:
             was_in_condition, self._is_in_condition = self._is_in_condition, True
@@ -160,7 +169,7 @@ class Player(Control[SimEngine]):
             with self.lock, no_garbage_collection():
                 if self._engine.step_until(goal.condition, stop_ms, goal.end_ms):
                     return True
-        return self._check(goal)  # the condition may depend on the time
+        return self._evaluate(goal)  # the condition may depend on the time
 
     def _stops(self, end_ms: float) -> Iterable[float]:
         """The times to move to, one after another. Slow motion sleeps between them."""
@@ -168,31 +177,36 @@ class Player(Control[SimEngine]):
 
     # --- During playback, the call only waits ---
 
-    def _follow_playback(self, goal: _Goal, wait: Wait) -> None:
-        """Wait until playback has settled a goal, or until there is no more playback."""
-        ended = None
-        while (pacer := self._pacer_to_follow()) is not None and pacer is not ended:
-            self._follow(pacer, goal, wait)
-            if goal.is_settled:
-                return
-            ended = pacer  # a change of speed has replaced it, or playback has been halted
+    def _wait_on_playback(self, goal: _Goal, wait: Wait) -> _Outcome:
+        """Wait while playback moves the time. A change of speed replaces its pacer meanwhile."""
+        pacer, previous_pacer = self._pacer_to_wait_on(), None
+        while pacer is not None and pacer is not previous_pacer:
+            outcome = self._wait_on_pacer(pacer, goal, wait)
+            if outcome is not _Outcome.NO_PLAYBACK:
+                return outcome
+            pacer, previous_pacer = self._pacer_to_wait_on(), pacer
+        return _Outcome.NO_PLAYBACK
 
-    def _pacer_to_follow(self) -> SimulationPacer | None:
-        """Return the pacer, except to a condition that waits, since that one holds up playback."""
+    def _pacer_to_wait_on(self) -> SimulationPacer | None:
+        """Return the pacer, or None inside a condition.
+
+        A condition holds the lock, which the pacer needs. So one that waits would deadlock, unless
+        it moves the time itself.
+        """
         with self.lock:
             return None if self._is_in_condition else self._pacer
 
-    def _follow(self, pacer: SimulationPacer, goal: _Goal, wait: Wait) -> None:
-        """Like `_follow_playback`, for one pacer. A node's error ends playback, and is raised."""
+    def _wait_on_pacer(self, pacer: SimulationPacer, goal: _Goal, wait: Wait) -> _Outcome:
+        """Wait while one pacer moves the time. A node's error ends playback, and is raised."""
 
-        def is_settled() -> bool:
+        def is_over() -> bool:
             with self.lock:
-                return self._check(goal) or self.now_ms >= goal.end_ms
+                return self._evaluate(goal) or self.now_ms >= goal.end_ms
 
         def may_clock_stop() -> bool:
             """The pacer's thread asks this after each step, if the clock moves only on demand."""
             with suppress(Exception):  # the caller's own thread gets the same error
-                return self._check(goal)
+                return self._evaluate(goal)
             return True
 
         def poll() -> None:
@@ -201,11 +215,13 @@ class Player(Control[SimEngine]):
 
         try:
             with self.demand.waiting(goal.end_ms, may_clock_stop):
-                goal.is_settled = pacer.wait(is_settled, poll)
+                if not pacer.wait(is_over, poll):
+                    return _Outcome.NO_PLAYBACK
         except Exception:
             if self._pacer is pacer and pacer.failed:
-                self.halt()
+                self.stop_pacer()
             raise
+        return _Outcome.MET if goal.is_met else _Outcome.TIMED_OUT
 
     # --- Starting and ending playback ---
 
@@ -218,11 +234,11 @@ class Player(Control[SimEngine]):
         """Start playback. A clock that moves only on demand stays that way."""
         self.check_running()
         with self.lock:  # a cell and a click may both be here
-            self.halt()
+            self.stop_pacer()
             self._events_at_last_use = len(self._engine.trace)
             self._pacer = SimulationPacer(self, speed)
 
-    def halt(self) -> None:
+    def stop_pacer(self) -> None:
         """Stop playback."""
         pacer, self._pacer = self._pacer, None
         if pacer is not None:

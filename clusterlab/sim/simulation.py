@@ -88,7 +88,7 @@ class Simulation(BaseCluster):
 
     def halt(self) -> None:
         """Stop the playback that `play` started."""
-        self._control.halt()
+        self._control.stop_pacer()
 
     # --- one event at a time ---
 

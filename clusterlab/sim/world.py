@@ -100,7 +100,8 @@ class World:
         servers = roster.node_list(servers)
         check_node_count(len(servers))
         roster.check_nodes(servers)
-        self.seed, self.random = seed, Random(seed)
+        self.seed = seed
+        self.random = Random(seed)
         self.now_ms = 0.0
         self.servers: tuple[NodeId, ...] = tuple(node.id for node in servers)
         self.clients: tuple[NodeId, ...] = ()
@@ -124,8 +125,9 @@ class World:
 
         for node in servers:
             self.hosts[node.id] = self.create_host(node)
-        for host in self.hosts.values() if start else ():
-            self.start(host)
+        if start:
+            for host in self.hosts.values():
+                self.start(host)
 
     def copy(self, trace: Recording | None = None) -> Self:
         """Return a world that would go on exactly like this one. It has no observers.
@@ -137,7 +139,8 @@ class World:
         """
         if trace is None:
             trace = self.trace.copy_of_first(len(self.trace), self.servers, self.clients)
-        new, random = object.__new__(type(self)), Random(0)
+        new = object.__new__(type(self))
+        random = Random(0)
         random.setstate(self.random.getstate())
         copies: Copies = {  # whatever refers to one of these three gets its copy
             id(self): (self, new),
@@ -178,8 +181,10 @@ class World:
 
     def submit(self, node: NodeId, operation: Message) -> Call:
         """Queue an operation for a node, and return the call that will get its result."""
-        invoke, host = sealed(Invoke(operation)), self.hosts[node]
-        host.calls.append(call := Call(invoke.operation))
+        host = self.hosts[node]
+        invoke = sealed(Invoke(operation))
+        call = Call(invoke.operation)
+        host.calls.append(call)
         self.queue.push(self.now_ms, host, Channel(WORLD, host), invoke, None)
         return call
 
@@ -271,14 +276,20 @@ class World:
         """Deliver a message that has reached its host, unless the host or the link is down."""
         may_be_down = not host.alive or channel.healthy_delays is None
         reason = self.links.drop_reason(host, channel) if may_be_down else None
-        if reason is None and self.is_recording:
+        if reason is not None:
+            self._turn_away(host, channel.src, msg, reason, cause)
+        elif self.is_recording:
             self._deliver(host, channel.src, msg, cause)
-        elif reason is None:
+        else:
             self._run_step(host, channel.src, msg, None)
-        elif channel.src == WORLD:
+
+    def _turn_away(
+        self, host: Host, src: NodeId, msg: Message, reason: str, cause: int | None
+    ) -> None:
+        if src == WORLD:
             host.calls.clear()  # the node has crashed, so these operations will get no result
         else:
-            self._log_drop(host.id, channel.src, msg, reason, cause)
+            self._log_drop(host.id, src, msg, reason, cause)
             self._report_change()
 
     def force_deliver(
@@ -337,8 +348,9 @@ class World:
     def advance(self, end_ms: float, steps_max: int = UNLIMITED) -> None:
         """Run the event loop: take the steps that are due by `end_ms`, the earliest first.
 
-        This is the hot path. So the queue's entry serves as the trace's record (see
-        `recording.py`), and a message on a link without faults skips `arrive`.
+        This is the hot path, so it takes two shortcuts. A message on a link without faults skips
+        `arrive`. And the queue's entry, a plain tuple with the fields of `Scheduled`, also serves
+        as the trace's record of the step, which `recording.py` turns into an event on demand.
         """
         queue = self.queue
         heap, removed = queue.heap, queue.removed
@@ -365,8 +377,9 @@ class World:
                 seq = None
                 if records is not None:
                     seq = len(records)
-                    # Compare by identity, because 5 and 5.0 are saved differently.
-                    records.append(entry if due_ms is self.now_ms else (self.now_ms, *entry[1:]))
+                    # An overdue step is recorded with the time at which it really happens.
+                    is_punctual = due_ms is self.now_ms  # not ==, since 5 and 5.0 are saved apart
+                    records.append(entry if is_punctual else (self.now_ms, *entry[1:]))
                 if channel is None:
                     del host.timers[m]
                     self._run_step(host, None, m, seq)
@@ -488,29 +501,32 @@ class World:
             case [original, *duplicates]:
                 sent = self._send_original(channel, msg, original, cause)
                 for duplicate in duplicates:
-                    self._send_copy(channel, msg, duplicate, "duplicate", sent)
+                    self._send_irregular(channel, msg, duplicate, "duplicate", sent)
 
     def _send_original(
         self, channel: Channel, msg: Message, copy: MessageCopy, cause: int | None
     ) -> int | None:
         """Schedule a message that a faulty link lets through, and return its event."""
         if copy.reordered:
-            return self._send_copy(channel, msg, copy, "send", cause)
+            return self._send_irregular(channel, msg, copy, "send", cause)
         seq = len(self.trace) if self.is_recording else None
         self._schedule(channel.target, channel, msg, copy.delay_ms)
         return seq
 
-    def _send_copy(
+    def _send_irregular(
         self, channel: Channel, msg: Message, copy: MessageCopy, kind: EventKind, cause: int | None
     ) -> int | None:
-        """Schedule a duplicate or a message that may be overtaken, and return its event."""
+        """Schedule a duplicate or a message that may be overtaken, and return its event.
+
+        Such an event has more to say than an entry can, so it bypasses `_schedule`.
+        """
         due_ms = self.now_ms + copy.delay_ms
         if not copy.reordered:
             channel.last_due_ms = due_ms = max(due_ms, channel.last_due_ms)
         data: SendData = {"dst": channel.target.id, "msg": msg, "delay_ms": due_ms - self.now_ms}
         if copy.reordered:
             data["reordered"] = True
-        is_recorded = self.is_recording or kind == "duplicate"
+        is_recorded = self.is_recording or kind == "duplicate"  # even a short trace has its faults
         seq = self._log(channel.src, kind, data, cause) if is_recorded else None
         self.queue.push(due_ms, channel.target, channel, msg, seq)
         return seq
@@ -521,7 +537,8 @@ class World:
         """Queue and record a message or timer that is due in `ms`. Return its entry's number.
 
         A timer has no `channel`, and `local_ms` is its delay by the node's own clock, which may
-        run fast or slow.
+        run fast or slow. The entry is also the trace's record of the send, so its `cause` is its
+        own place in the trace, which becomes the cause of the delivery.
         """
         due_ms = self.now_ms + ms
         if channel is not None:
@@ -562,7 +579,8 @@ class World:
 
     def apply_one(self, fault: Fault) -> bool:
         """Like `apply`, but leave the parts of a `CompoundFault` to the caller."""
-        host = self.hosts.get(fault.affected_node or "")
+        name = fault.affected_node
+        host = None if name is None else self.hosts.get(name)
         if host is not None:
             if not faults.has_effect(fault, self.health(host.id)):
                 return False

@@ -212,7 +212,7 @@ def test_rewinding_is_refused_for_the_future_and_while_an_operation_is_awaited()
     for to_ms in (-1, 101, "50", None, float("nan")):
         with pytest.raises(ScenarioError, match="between 0 and the present, 100 ms"):
             sim.rewind(to_ms)
-    control_of(sim)._pursue = lambda *_: sim.rewind(0)  # as a click in the view would
+    control_of(sim)._wait_for_goal = lambda *_: sim.rewind(0)  # as a click in the view would
     with pytest.raises(ScenarioError, match="waiting for the result of Put"):
         sim.put("x", 1)
 
