@@ -29,7 +29,7 @@ STANDARD_TERMS = {
     r"small worlds?": "bounded model",
     r"(?:a|each|the) cuts?(?=[.,;:]| (?:is|ends|heals|lasts|begins))": "partition",
     r"cuts? the network|network is cut": "partition",
-    r"(?<!query of )deaths?": "crash, failure",
+    r"(?<!query of )(?<!life, )deaths?": "crash, failure",
     r"the (?:dead|living)(?=[.,;:]| are| do| cannot)": "crashed nodes, healthy nodes",
     r"(?:takes?|taken|took)(?: \w+){0,3} for dead": "suspect, declare dead",
     r"accus(?:e|es|ed|ation|ations)": "suspect, false positive",

@@ -50,6 +50,7 @@ from clusterlab.histories.durability import lost_writes
 from clusterlab.notebook import prediction, run_answer
 from clusterlab.notebook.guide import read_cell
 from clusterlab.sim import Simulation
+from clusterlab.sim.player import Player, _Goal, _Outcome
 from clusterlab.views.cluster_view import ClusterView
 from clusterlab.views.damage import damage_in
 from clusterlab.workspace.progress import VARIABLE
@@ -163,22 +164,21 @@ class StrayLearner:
                 ms -= self._undo_early(ms)
             run(cluster, ms, **options)
 
-        def played(
-            cluster: Simulation, condition: Callable[[], bool], end_ms: float, wait: Wait
-        ) -> bool | None:
+        def played(player: Player, goal: _Goal, wait: Wait) -> _Outcome:
             """Give up a hopeless wait, as a cluster does while a view is playing it."""
-            if cluster is not self.cluster or wait._condition is None:
-                return None
+            if player.cluster() is not self.cluster or wait._condition is None:
+                return _Outcome.NO_PLAYBACK
             for _ in range(150):
-                if (is_met := condition()) or cluster.now_ms >= end_ms:
-                    return is_met
-                control_of(cluster).advance_to(cluster.now_ms + 10)
-            if not condition() and (reason := wait.why_hopeless(end_ms - cluster.now_ms)):
+                if (is_met := goal.condition()) or player.now_ms >= goal.end_ms:
+                    return _Outcome.MET if is_met else _Outcome.TIMED_OUT
+                player.advance_to(player.now_ms + 10)
+            if not goal.condition() and (reason := wait.why_hopeless(goal.end_ms - player.now_ms)):
                 raise LimitReached(reason)
-            return None
+            return _Outcome.NO_PLAYBACK
 
-        methods = {"__init__": seeded, "run": interrupted, "_wait_during_playback": played}
+        methods = {"__init__": seeded, "run": interrupted}
         mock.patch.multiple(Simulation, **methods).start()
+        mock.patch.object(Player, "_wait_on_playback", played).start()
         unused = ("check_exercise", "explorable", "show", "show_process", "captions")
         replaced = {name: mock.Mock() for name in unused}
         mock.patch.multiple(clusterlab, watch=watch, **replaced).start()
