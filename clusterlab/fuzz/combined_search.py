@@ -136,9 +136,7 @@ def deep_search(
     majorities_share = MAJORITIES_SHARE if any(map(may_lose_minority, given)) else 0.0
     fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares) - majorities_share) - loops_s
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
-    total = runs and runs + sum(map(bool, shares)) * (runs // 2) + bool(majorities_share) * (
-        runs // 4
-    )
+    total = runs and _total_runs(runs, shares, majorities_share)
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
     def record_result(result: SeedResult) -> None:
@@ -246,6 +244,12 @@ def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float
         CRASHES_SHARE if any(map(may_crash_in_steps, models)) else 0.0,
         PROGRESS_SHARE if any(map(may_stall, models)) else 0.0,
     )
+
+
+def _total_runs(runs: int, shares: Sequence[float], majorities_share: float) -> int:
+    """Return the number of runs in all the phases that have a share."""
+    further = sum(runs // 2 for share in shares if share)
+    return runs + further + (runs // 4 if majorities_share else 0)
 
 
 def _counting_all(progress: ProgressHook, done: int, total: int | None) -> ProgressHook:
