@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.model.model import Model, as_model_tuple
@@ -130,13 +130,10 @@ def deep_search(
     model_check = model_check and not any(map(runs_programs, given))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
     shares = _further_shares(given)
-    situations_share, broadcasts_share, restarts_share, crashes_share, progress_share = shares
+    total = runs and shares.total_runs(runs)
     fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
-    loops_s = (seconds or 0.0) * LOOPS_SHARE if any(map(may_loop, given)) else 0.0
-    majorities_share = MAJORITIES_SHARE if any(map(may_lose_minority, given)) else 0.0
-    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares) - majorities_share) - loops_s
+    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares))
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
-    total = runs and _total_runs(runs, shares, majorities_share)
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
     def record_result(result: SeedResult) -> None:
@@ -169,28 +166,28 @@ def deep_search(
         return results
 
     if not _is_over(report):
-        situations = run_more(situation_seeds, situations_share)
+        situations = run_more(situation_seeds, shares.situations)
         report.situation_runs = len(situations)
         for result in situations:
             rare.record(result)
-    if progress_share and not _is_over(report):
-        report.progress_runs = len(run_more(progress_seeds, progress_share))
-    if majorities_share and not _is_over(report):
-        report.majority_runs = len(run_more(majority_seeds, majorities_share, divisor=4))
+    if shares.progress and not _is_over(report):
+        report.progress_runs = len(run_more(progress_seeds, shares.progress))
+    if shares.majorities and not _is_over(report):
+        report.majority_runs = len(run_more(majority_seeds, shares.majorities, divisor=4))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
     unexplored = _check_models(report, given, rare) if checks_first and not _is_over(report) else ()
-    if broadcasts_share and not _is_over(report):
-        report.broadcast_runs = len(run_more(broadcast_seeds, broadcasts_share))
-    if restarts_share and not _is_over(report):
-        report.restart_runs = len(run_more(restart_seeds, restarts_share))
-    if crashes_share and not _is_over(report):
-        report.crash_runs = len(run_more(crash_seeds, crashes_share))
+    if shares.broadcasts and not _is_over(report):
+        report.broadcast_runs = len(run_more(broadcast_seeds, shares.broadcasts))
+    if shares.restarts and not _is_over(report):
+        report.restart_runs = len(run_more(restart_seeds, shares.restarts))
+    if shares.crashes and not _is_over(report):
+        report.crash_runs = len(run_more(crash_seeds, shares.crashes))
     if model_check and not checks_first and not _is_over(report):
         unexplored = _check_models(report, given, rare)
     if not _is_over(report):
+        loops_s = (seconds or 0.0) * shares.loops
         report = _with_loop_search(report, builder, runs, loops_s, first_seed)
-    if report.violation is None:
-        report.not_covered += unexplored
+    report.not_covered += unexplored if report.violation is None else ()
     return report
 
 
@@ -234,22 +231,35 @@ def _is_slow_to_explore(model: Model) -> bool:
     return model.faults.delay_max_ms is not None
 
 
-def _further_shares(models: Sequence[Model]) -> tuple[float, float, float, float, float]:
-    """Return each further phase's share of a time limit, which is 0 if no model suits it."""
+class _Shares(NamedTuple):
+    """Each further phase's share of a time limit, which is 0 if no model suits it."""
+
+    situations: float
+    broadcasts: float
+    restarts: float
+    crashes: float
+    progress: float
+    majorities: float
+    loops: float
+
+    def total_runs(self, runs: int) -> int:
+        """Return the number of runs in the first phase and in those that count their runs."""
+        halves = (self.situations, self.broadcasts, self.restarts, self.crashes, self.progress)
+        further = sum(runs // 2 for share in halves if share)
+        return runs + further + (runs // 4 if self.majorities else 0)
+
+
+def _further_shares(models: Sequence[Model]) -> _Shares:
     may_lose = any(model.faults.loses_messages for model in models)
-    return (
+    return _Shares(
         SITUATIONS_SHARE if may_lose else 0.0,
         BROADCASTS_SHARE if any(map(may_stall_broadcasts, models)) else 0.0,
         RESTARTS_SHARE if any(map(may_outlast_restart, models)) else 0.0,
         CRASHES_SHARE if any(map(may_crash_in_steps, models)) else 0.0,
         PROGRESS_SHARE if any(map(may_stall, models)) else 0.0,
+        MAJORITIES_SHARE if any(map(may_lose_minority, models)) else 0.0,
+        LOOPS_SHARE if any(map(may_loop, models)) else 0.0,
     )
-
-
-def _total_runs(runs: int, shares: Sequence[float], majorities_share: float) -> int:
-    """Return the number of runs in all the phases that have a share."""
-    further = sum(runs // 2 for share in shares if share)
-    return runs + further + (runs // 4 if majorities_share else 0)
 
 
 def _counting_all(progress: ProgressHook, done: int, total: int | None) -> ProgressHook:
