@@ -94,7 +94,13 @@ class Monitor:
             self.children.update(process_table.children(self._process, recursive=True))
 
     def _kill(self) -> None:
-        self._find_children()
+        # A process that is still running could start a child after the children have been listed.
+        suspended: set[psutil.Process] = set()
+        while self._tracks_children and (running := {self._process, *self.children} - suspended):
+            for process in running:
+                attempt(process.suspend)
+            suspended |= running
+            self._find_children()
         for process in (self._process, *self.children):
             attempt(process.kill)
 

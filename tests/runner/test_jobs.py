@@ -1,11 +1,13 @@
 """A job ends with a result or a reason, and leaves nothing behind."""
 
+import threading
 import time
 from pathlib import Path
 
 import psutil
 import pytest
 
+from clusterlab._runtime import process_table
 from clusterlab.core.errors import SandboxFailed
 from clusterlab.runner.jobs import Job, run_jobs
 from clusterlab.runner.limits import Limit, Limits
@@ -68,6 +70,22 @@ def test_stopping_a_job_kills_a_child_in_another_session_and_removes_the_folder(
         assert Path(folder).is_dir()
     wait_until(lambda: has_ended(pid) and has_ended(child))
     assert not Path(folder).exists()
+
+
+def test_a_job_cannot_start_a_child_between_being_searched_and_killed(monkeypatch):
+    children, searched = process_table.children, []
+
+    def children_once_suspended(parent, **options):
+        if threading.current_thread() is threading.main_thread():  # not the monitor's own search
+            wait_until(lambda: parent.status() == psutil.STATUS_STOPPED)
+            searched.append(parent.pid)
+        return children(parent, **options)
+
+    monkeypatch.setattr(process_table, "children", children_once_suspended)
+    with Job("sample_job", LIMITS) as job:
+        job.submit("sleep")
+        wait_until(lambda: job.reports)
+    assert job.popen.pid in searched
 
 
 def test_closing_a_pool_stops_its_running_jobs_and_starts_no_more():
