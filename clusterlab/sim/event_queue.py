@@ -6,6 +6,7 @@ another entry for it, or none.
 """
 
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
 from heapq import heappush
 from typing import Any, Final, NamedTuple
 
@@ -38,20 +39,20 @@ _CHANNEL: Final = 3
 _new_tuple: Callable[..., Scheduled] = tuple.__new__  # faster than a NamedTuple's own constructor
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class EventQueue:
     """The messages in flight and the pending timers of one world.
 
     For speed, `World._schedule` and `World.advance` use the heap directly.
     """
 
-    def __init__(self) -> None:
-        self.heap: list[Entry] = []
-        self.count = 0
-        """The number of entries so far, which is also the latest entry's number."""
-        self.removed: set[int] = set()
-        """The numbers of the messages that were delivered, dropped or held before they were due."""
-        self.held: dict[int, Scheduled] = {}
-        """The messages that `HoldMessage` has set aside, by their cause."""
+    heap: list[Entry] = field(default_factory=list)
+    count: int = 0
+    """The number of entries so far, which is also the latest entry's number."""
+    removed: set[int] = field(default_factory=set)
+    """The numbers of the messages that were delivered, dropped or held before they were due."""
+    held: dict[int, Scheduled] = field(default_factory=dict)
+    """The messages that `HoldMessage` has set aside, by their cause."""
 
     @property
     def position(self) -> int:

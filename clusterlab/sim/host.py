@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from random import Random
 from typing import Any, Final, Protocol, TypeAlias
 
@@ -62,19 +63,19 @@ def record_choice(trace: Trace, index: int) -> None:
     trace.add_choice(len(trace) - 1, index)  # a step's effects are recorded after its handler
 
 
+@dataclass(slots=True, eq=False, repr=False)  # without slots, a copied object is slower to change
 class Channel:
     """The engine's state for a one-way link between two nodes."""
 
-    def __init__(self, src: NodeId, target: Host) -> None:
-        self.src = src
-        self.target = target
-        self.last_due_ms = 0.0
-        """The arrival time of the last message sent on this link."""
-        self.healthy_delays: Range | None = None
-        """The link's entry of `Switch.healthy_delays`, so a message can take the fast path.
+    src: NodeId
+    target: Host
+    last_due_ms: float = 0.0
+    """The arrival time of the last message sent on this link."""
+    healthy_delays: Range | None = None
+    """The link's entry of `Switch.healthy_delays`, so a message can take the fast path.
 
-        It is None if the link has a fault, or hasn't been used since the last fault.
-        """
+    It is None if the link has a fault, or hasn't been used since the last fault.
+    """
 
 
 class Host:

@@ -434,7 +434,8 @@ def has_immutable_parts(message: Any) -> bool:
     """Like `is_immutable`, but faster, since it remembers only the messages that are sent often."""
     if message.is_sent_repeatedly:
         return id(message) in KNOWN_IMMUTABLE or is_immutable(message)
-    for part in message._field_values(message):
+    for name in message._field_names:
+        part = getattr(message, name)
         if (
             type(part) not in ATOMIC_TYPES
             and id(part) not in KNOWN_IMMUTABLE
