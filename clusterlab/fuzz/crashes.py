@@ -18,7 +18,7 @@ def remains_of(host: Host, faults: Faults) -> Node:
     """Return a node as properties see it. A crashed one that can restart has only its disk."""
     if host.alive or not faults.allows(Restart):
         return host.node
-    return restart(host.node, host.disk)
+    return restart(host.node, host.disk.fields)
 
 
 class CrashStop(Observer):

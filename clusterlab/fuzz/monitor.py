@@ -399,7 +399,7 @@ class PropertyMonitor(Observer):
             return
         node_views = self._nodes[host.id]
         node_views.switch_node(host.node, up=False)
-        if self._reads_fields and not host.corrupted:
+        if self._reads_fields and not host.disk.damage:
             node_views.changes()
 
     @override

@@ -66,7 +66,7 @@ def _local_states(world: World, faults: Faults) -> dict[NodeId, LocalState]:
     states = {}
     for name, host in world.hosts.items():
         can_restart = not host.alive and faults.allows(Restart)
-        node = restart(host.node, host.read_disk()) if can_restart else host.node.copy()
+        node = restart(host.node, host.disk.read()) if can_restart else host.node.copy()
         timers = [entry.payload for entry in world.queue.timers(host)]
         timers_max = TIMERS_PER_SERVER if name in world.servers else TIMERS_PER_CLIENT
         states[name] = LocalState(

@@ -66,7 +66,7 @@ class StepWatcher(Observer):
     ) -> None:
         if self.disk_bytes_max is not None and host.id in self._world.servers:
             has_saved = any(effect[0] is Save for effect in effects)
-            size = size_of(list(host.disk.values())) if has_saved else 0
+            size = size_of(list(host.disk.fields.values())) if has_saved else 0
             self.disk_bytes_max = max(self.disk_bytes_max, size)
         seq = self._step_seq  # a hook may cause another step
         for hook in self.hooks:
@@ -352,7 +352,7 @@ class Run:
 
     def disk_bytes(self, server: NodeId) -> int:
         """Return the size of a server's durable fields."""
-        return size_of(list(self.sim.hosts[server].read_disk().values()))
+        return size_of(list(self.sim.hosts[server].disk.read().values()))
 
 
 def _brief(operation: Message) -> str:

@@ -3,7 +3,7 @@
 | module | what it holds |
 |---|---|
 | `world.py` | the state of a run and its event loop; start reading here |
-| `host.py`, `event_queue.py`, `links.py`, `recording.py` | the parts of a world |
+| `host.py`, `disk.py`, `event_queue.py`, `links.py`, `recording.py` | the parts of a world |
 | `engine.py`, `rewind.py`, `checkpoints.py` | the inputs from which a run can be repeated |
 | `player.py`, `pace.py` | the lock, the calls that wait, and playback in real time |
 | `simulation.py` | the handle that users call |

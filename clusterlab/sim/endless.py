@@ -117,7 +117,7 @@ class EndlessWorld(World):
                 del host.timers[timer]
         fresh = self.create_host(new)
         host.node, host.tracker, host.read_status = fresh.node, fresh.tracker, fresh.read_status
-        kept_disk, host.disk = host.disk, fresh.disk
+        kept, host.disk.fields = host.disk.fields, fresh.disk.fields
         if host.alive:
             self.start(host)
         for name in {*old._durable, *old._volatile} & {*new._durable, *new._volatile}:
@@ -125,7 +125,7 @@ class EndlessWorld(World):
             if name in old._volatile and initial != vars(before.node)[name]:
                 value = {**initial, **value} if isinstance(initial, dict) else initial
             vars(host.node)[name] = value
-        host.disk |= {name: kept_disk[name] for name in kept_disk.keys() & host.disk.keys()}
+        host.disk.fields |= {name: kept[name] for name in kept.keys() & host.disk.fields.keys()}
         host.tracker = Tracker(host.node)
 
 

@@ -7,7 +7,9 @@ another entry for it, or none.
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from functools import partial
 from heapq import heappush
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from clusterlab.core.message import class_names
@@ -21,7 +23,7 @@ class Scheduled(NamedTuple):
 
     due_ms: float
     number: int
-    """Identifies the entry, and breaks ties between equal due times."""
+    """Counts the queue's entries. It identifies one, and breaks ties between equal due times."""
     host: Host
     """The node that will handle the payload."""
     channel: Channel | None
@@ -29,14 +31,22 @@ class Scheduled(NamedTuple):
     payload: Any
     """The message or timer."""
     cause: int | None
-    """The sequence number of the event that sent the message or set the timer."""
-    after_ms: float
-    """A timer's original delay."""
+    """The place in the trace of the event that sent the message or set the timer."""
+    recorded_delay_ms: float
+    """If the entry is also the trace's record of setting a timer, the delay that was asked for."""
+
+    @property
+    def src(self) -> NodeId | None:
+        """A message's sender, or None for a timer."""
+        return None if self.channel is None else self.channel.src
 
 
-_NUMBER: Final = 1
+# The positions of some fields, for filtering the heap without converting every entry.
+_HOST: Final = 2
 _CHANNEL: Final = 3
-_new_tuple: Callable[..., Scheduled] = tuple.__new__  # faster than a NamedTuple's own constructor
+_CAUSE: Final = 5
+_as_scheduled: Callable[[Entry], Scheduled] = partial(tuple.__new__, Scheduled)
+"""Like `Scheduled._make`, but faster."""
 
 
 @dataclass(slots=True, eq=False, repr=False)
@@ -64,13 +74,17 @@ class EventQueue:
         return self.count - len(self.heap)
 
     def push(
-        self, due_ms: float, host: Host, channel: Channel | None, m: Message, cause: int | None
+        self,
+        due_ms: float,
+        host: Host,
+        channel: Channel | None,
+        payload: Message,
+        cause: int | None,
     ) -> int:
         """Schedule a message or timer without recording an event. Return its entry's number."""
-        self.count = number = self.count + 1
-        # A heap of distinct times with a dict of events was slower (560 vs. 470 ns per event).
-        heappush(self.heap, (due_ms, number, host, channel, m, cause, 0.0))
-        return number
+        self.count += 1
+        heappush(self.heap, (due_ms, self.count, host, channel, payload, cause, 0.0))
+        return self.count
 
     def put_back(self, entries: Iterable[Entry]) -> None:
         """Queue the entries that a paused node has missed, with their due times and order."""
@@ -79,31 +93,26 @@ class EventQueue:
 
     def pending(self, owner: Host | None = None) -> list[Scheduled]:
         """Return the entries that still count, or only those of one node, sorted by due time."""
-        found = []
-        for entry in self.heap:
-            _, number, host, channel, m, _, _ = entry
-            if owner is not None and host is not owner:
-                continue
-            counts = host.timers.get(m) == number if channel is None else number not in self.removed
-            if counts:
-                found.append(_new_tuple(Scheduled, entry))
-        return sorted(found)
+        entries = self.heap if owner is None else (e for e in self.heap if e[_HOST] is owner)
+        return sorted(map(_as_scheduled, filter(self._still_counts, entries)))
 
     def compact(self) -> list[Scheduled]:
         """Discard the entries that no longer count, and return the others as `pending` does."""
         self.heap[:] = pending = self.pending()
         return pending
 
-    # --- messages ---
+    def _still_counts(self, entry: Entry) -> bool:
+        _, number, host, channel, payload, _, _ = entry
+        if channel is None:
+            return host.timers.get(payload) == number
+        return number not in self.removed
+
+    # --- Messages ---
 
     def messages(self) -> list[Scheduled]:
         """Return the messages in flight, sorted by due time."""
-        removed = self.removed
-        return sorted(
-            _new_tuple(Scheduled, entry)
-            for entry in self.heap
-            if entry[_CHANNEL] is not None and entry[_NUMBER] not in removed
-        )
+        entries = (entry for entry in self.heap if entry[_CHANNEL] is not None)
+        return sorted(map(_as_scheduled, filter(self._still_counts, entries)))
 
     def in_flight(self, now_ms: float) -> list[InFlight]:
         """Describe the messages in flight, sorted by due time."""
@@ -113,42 +122,48 @@ class EventQueue:
             if channel is not None
         ]
 
-    def drop(self, entry: Scheduled) -> None:
-        """Discard a message that is in flight or held."""
-        if entry.cause is None or self.held.pop(entry.cause, None) is None:
-            self.removed.add(entry.number)
-
-    def find(self, seq: int) -> Scheduled | None:
-        """Return the message that event `seq` sent, if it is in flight or held."""
-        if seq in self.held:
-            return self.held[seq]
+    def find(self, cause: int) -> Scheduled | None:
+        """Return the message that the event `cause` sent, if it is in flight or held."""
+        if cause in self.held:
+            return self.held[cause]
         for entry in self.heap:
-            _, number, _, channel, _, cause, _ = entry
-            if cause == seq and channel is not None and number not in self.removed:
-                return _new_tuple(Scheduled, entry)
+            if entry[_CAUSE] == cause and entry[_CHANNEL] and self._still_counts(entry):
+                return _as_scheduled(entry)
         return None
 
-    def release(self, seq: int, now_ms: float) -> None:
-        """Put a held message back in flight."""
-        entry = self.held.pop(seq)
-        self.push(max(entry.due_ms, now_ms), entry.host, entry.channel, entry.payload, seq)
+    def oldest(self, src: NodeId, dst: Host, wanted: str | Message | None) -> Scheduled | None:
+        """Return a link's oldest message that equals `wanted`, or whose class has that name.
 
-    def oldest(self, src: NodeId, dst: Host, message: str | Message | None) -> Scheduled | None:
-        """Return a link's oldest message, or its oldest of a class name or equal to a message."""
-        for entry in sorted(self.pending(dst), key=lambda entry: entry.number):
-            is_on_link = entry.channel is not None and entry.channel.src == src
-            if is_on_link and message in (None, *class_names(type(entry.payload)), entry.payload):
+        If `wanted` is None, any message will do.
+        """
+        for entry in sorted(self.pending(dst), key=attrgetter("number")):
+            if entry.src == src and _is_wanted(entry.payload, wanted):
                 return entry
         return None
 
     def count_submitted(self, target: Host) -> int:
-        """Return how many operations for a node are in the heap."""
-        return sum(
-            host is target and channel is not None and channel.src == WORLD
-            for _, _, host, channel, _, _, _ in self.heap
-        )
+        """Return how many operations are on their way to a node."""
+        return sum(entry.src == WORLD for entry in self.pending(target))
 
-    # --- timers ---
+    def drop(self, entry: Scheduled) -> None:
+        """Discard a message that is in flight or held."""
+        if entry.cause in self.held:
+            del self.held[entry.cause]
+        else:
+            self.removed.add(entry.number)
+
+    def hold(self, entry: Scheduled) -> None:
+        """Set a message in flight aside, until it is released."""
+        assert entry.cause is not None
+        self.removed.add(entry.number)
+        self.held[entry.cause] = entry
+
+    def release(self, cause: int, now_ms: float) -> None:
+        """Put a held message back in flight."""
+        entry = self.held.pop(cause)
+        self.push(max(entry.due_ms, now_ms), entry.host, entry.channel, entry.payload, cause)
+
+    # --- Timers ---
 
     def timers(self, host: Host) -> list[Scheduled]:
         """Return a node's pending timers, sorted by due time."""
@@ -159,3 +174,9 @@ class EventQueue:
         for entry in self.timers(host):
             due_ms = now_ms + (entry.due_ms - now_ms) * factor
             host.timers[entry.payload] = self.push(due_ms, host, None, entry.payload, entry.cause)
+
+
+def _is_wanted(msg: Message, wanted: str | Message | None) -> bool:
+    if isinstance(wanted, str):
+        return wanted in class_names(type(msg))
+    return wanted is None or wanted == msg

@@ -1,20 +1,19 @@
-"""One simulated node: the protocol object, its disk, its clock and its pending timers."""
+"""A simulated machine: a node with its disk, its clock, its timers and its outgoing links."""
 
-import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Final, Protocol, TypeAlias
+from typing import Any, Final, Protocol
 
 from clusterlab.core.effects import ACCURATE_CLOCK, Clock, jump_ms, local_time
-from clusterlab.core.faults import Range, corrupt_field
+from clusterlab.core.faults import Range
 from clusterlab.core.history import Call
 from clusterlab.core.node import Env, Node, NodeId, Timer, restart
 from clusterlab.core.trace import Trace, status_reader
 from clusterlab.core.trace_events import StateData
-from clusterlab.core.values import Patch, Splice, apply_patch, copy_value
 from clusterlab.core.values.copying import Copies, copy_graph
 from clusterlab.core.values.tracking import Tracker
+from clusterlab.sim.disk import Disk
 
 
 class Surroundings(Protocol):
@@ -78,29 +77,45 @@ class Channel:
     """
 
 
+type Entry = tuple[float, int, Host, Channel | None, Any, int | None, float]
+"""A pending message or timer, which starts with its due time.
+
+`event_queue.Scheduled` describes the fields. Every event creates an entry, so the event loop uses
+plain tuples, which are faster to create and to unpack.
+"""
+DUE_MS: Final = 0
+"""The position of `due_ms` in an `Entry`."""
+
+
 class Host:
-    """A simulated node with its disk, clock, timers and links."""
+    """A simulated machine, which runs one node."""
 
     def __init__(self, node: Node, *, record: bool) -> None:
         self.id = node.id
         self.node = node
+        self.disk = Disk(node.saved())
         self.tracker = Tracker(node)
+        """Notices which durable fields a step has changed."""
+
         self.alive = True
         self.paused = False
-        self.disk: dict[str, Any] = node.saved()
-        # The corrupted items, as (field, index) pairs. The node notices the corruption when it
-        # reads the disk.
-        self.corrupted: tuple[tuple[str, int], ...] = ()
-        # The data that has actually been flushed to disk. Used only while DiskLies is active.
-        self.flushed: tuple[dict[str, Any], tuple[tuple[str, int], ...]] | None = None
+        self.crash_after: int | None = None
+        """If set, the node crashes in its next step, after this many of the step's effects."""
+
         self.clock = ACCURATE_CLOCK
         self.jumped_ms = 0
+        """The sum of the clock's jumps."""
         self.env = Env()  # the world supplies its own
-        self.channels: dict[NodeId, Channel] = {}  # outgoing links, by destination
-        self.calls: list[Call] = []  # submitted operations that are awaiting a result
-        self.timers: dict[Timer, int] = {}  # the heap entry number of each pending timer
-        self.missed: list[Entry] = []  # entries that came due while the node was paused
-        self.crash_after: int | None = None
+
+        self.channels: dict[NodeId, Channel] = {}
+        """The outgoing links, by their destination."""
+        self.timers: dict[Timer, int] = {}
+        """The number of each pending timer's entry in the queue."""
+        self.missed: list[Entry] = []
+        """The messages and timers that have come due while the node was paused."""
+        self.calls: list[Call] = []
+        """The operations that were submitted to the node, and have no result yet."""
+
         self.read_status = status_reader(type(node), record=record)
         self.last_status: StateData | None = None
 
@@ -109,69 +124,29 @@ class Host:
         self.jumped_ms += jump_ms(self.clock, clock)
         self.clock = clock
 
-    def crash(self, queued_calls: int) -> None:
-        """Lose the timers, the unflushed writes and the operations in progress.
-
-        The last `queued_calls` operations haven't arrived yet. They are kept, because the node may
-        restart before they do.
-        """
-        self.alive = self.paused = False
+    def crash(self) -> None:
+        """Stop the node, and lose its timers and its unflushed writes."""
+        self.alive = False
+        self.paused = False
         self.timers.clear()
-        self.lose_cache()
-        if queued_calls:
-            unstarted = [call for call in self.calls if not call.has_started]
-            self.calls[:] = unstarted[-queued_calls:]
-        else:
-            self.calls.clear()
+        self.disk.lose_cache()
+
+    def abandon_calls(self, *, still_queued: int) -> None:
+        """Give up the operations that have reached a crashed node, since they get no result.
+
+        The last `still_queued` ones haven't arrived yet, and the node may restart before they do.
+        """
+        unstarted = [call for call in self.calls if not call.has_started]
+        self.calls[:] = unstarted[-still_queued:] if still_queued else []
 
     def restart(self, *, keep_disk: bool) -> None:
         """Replace the node with a new one that has only the saved fields. It isn't started yet."""
-        self.node = restart(self.node, self.read_disk() if keep_disk else {})
-        self.disk = self.node.saved()
+        self.node = restart(self.node, self.disk.read() if keep_disk else {})
+        self.disk.fields = self.node.saved()
         self.tracker = Tracker(self.node)
         self.alive = True
-        self.crash_after = self.last_status = None
-
-    def cache_writes(self, enabled: bool) -> bool:
-        """See `FaultyDisk`."""
-        if enabled == (self.flushed is not None):
-            return False
-        self.flushed = (copy_value(self.disk), self.corrupted) if enabled else None
-        return True
-
-    def lose_cache(self) -> None:
-        """Discard unflushed writes after a crash."""
-        if self.flushed is not None:
-            (self.disk, self.corrupted), self.flushed = self.flushed, None
-
-    def corrupt(self, field: str, item: int) -> bool:
-        """See `FaultyDisk`."""
-        if self.flushed is not None or not corrupt_field(dict(self.disk), field, item):
-            return False
-        stored = self.disk[field]
-        self.corrupted += ((field, item % len(stored) if type(stored) is tuple else 0),)
-        return True
-
-    def read_disk(self) -> dict[str, Any]:
-        """Return the disk's contents, with `Damaged()` in place of corrupted values."""
-        disk: dict[str, Any] = copy_value(self.disk)
-        for field, item in self.corrupted:
-            corrupt_field(disk, field, item)
-        return disk
-
-    def save(self, values: Mapping[str, Any]) -> None:
-        """Write the current values of the fields in a Save effect to the disk."""
-        for name, change in values.items():
-            if type(change) is Patch:
-                apply_patch(self.disk[name], change)
-            else:
-                self.disk[name] = copy_value(self.node.__dict__[name])
-        if self.corrupted:
-            rewritten = ((name, v) for name, v in values.items() if type(v) is not Patch)
-            kept = {name: v.keep if type(v) is Splice else 0 for name, v in rewritten}
-            self.corrupted = tuple(
-                (field, item) for field, item in self.corrupted if item < kept.get(field, math.inf)
-            )
+        self.crash_after = None
+        self.last_status = None
 
 
 def copy_hosts(hosts: Iterable[Host], copies: Copies) -> None:
@@ -185,13 +160,3 @@ def copy_hosts(hosts: Iterable[Host], copies: Copies) -> None:
     for host, new in pairs:
         for name, value in vars(host).items():
             setattr(new, name, copy_graph(value, copies))
-
-
-Entry: TypeAlias = tuple[float, int, Host, Channel | None, Any, int | None, float]
-"""A pending message or timer: (due_ms, number, host, channel, payload, cause, after_ms).
-
-`event_queue.Scheduled` describes the fields. Every event creates an entry, so the event loop uses
-plain tuples, which are faster to create and to unpack.
-"""
-DUE_MS: Final = 0
-"""The position of `due_ms` in an `Entry`."""

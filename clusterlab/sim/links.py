@@ -29,6 +29,11 @@ class Links:
             channels[dst] = Channel(src, self._hosts[dst])
         return channels[dst]
 
+    def refresh(self, channel: Channel) -> faults.Range | None:
+        """Update a link's cached range of delays, and return it."""
+        channel.healthy_delays = self.switch.healthy_delays.get((channel.src, channel.target.id))
+        return channel.healthy_delays
+
     def apply(self, fault: faults.Fault) -> None:
         """Apply a fault to the network, and clear the affected links' cached delay ranges."""
         self.switch.apply(fault)
@@ -49,7 +54,7 @@ class Links:
         if channel.src == WORLD:
             return None
         reason = self.switch.block_reason(channel.src, host.id)
-        channel.healthy_delays = self.switch.healthy_delays.get((channel.src, host.id))
+        self.refresh(channel)
         return reason
 
 
@@ -67,8 +72,7 @@ def apply_message_fault(
     trace.append(now_ms, None, fault.kind, fault.data())
     match fault:
         case faults.HoldMessage():
-            queue.removed.add(entry.number)
-            queue.held[seq] = entry
+            queue.hold(entry)
         case faults.ReleaseMessage():
             queue.release(seq, now_ms)
         case faults.DropMessage():

@@ -26,7 +26,7 @@ def snapshot_of(world: World) -> ClusterSnapshot | None:
         now_ms=world.now_ms,
         servers=[hosts[name].node.copy() for name in world.servers],
         clients=[hosts[name].node.copy() for name in world.clients],
-        disks={name: host.read_disk() for name, host in hosts.items()},
+        disks={name: host.disk.read() for name, host in hosts.items()},
         dead=frozenset(name for name in hosts if world.health(name) == "dead"),
         paused=frozenset(name for name in hosts if world.health(name) == "paused"),
         in_flight=_messages(world),
@@ -89,7 +89,7 @@ def _restore_hosts(world: World, snapshot: ClusterSnapshot) -> None:
     for name, host in world.hosts.items():
         host.alive = name not in snapshot.dead
         host.paused = name in snapshot.paused
-        host.disk = copy_value(dict(snapshot.disks[name]))
+        host.disk.fields = copy_value(dict(snapshot.disks[name]))
         if name in snapshot.clocks:
             host.clock = snapshot.clocks[name]
         if name in snapshot.statuses:

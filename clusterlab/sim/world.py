@@ -1,6 +1,6 @@
 """A simulated cluster as plain state, and the steps that change it.
 
-A `World` is all that a run consists of: the nodes with their disks and clocks (`host.py`), the
+A `World` is all that a run consists of: the nodes with their clocks and disks (`host.py`), the
 messages and timers (`event_queue.py`), the links (`links.py`), the time, the random numbers and the
 trace (`recording.py`). It has no lock, thread, wall clock or output, and simultaneous events are
 ordered by a counter. So the same seed and the same calls give the same run on every machine.
@@ -19,8 +19,8 @@ This is how a message gets from `send` to its handler:
 4. `_run_step` passes the message to `handle_event`, which calls the receiver's handler.
 
 That is the fast path, for a link whose `Channel` has cached its delays, because it is known to have
-no fault. On any other link, `_send` asks the network's `Switch` what becomes of the message, and
-`arrive` checks again whether the link and the receiver are up.
+no fault. On any other link, `_send_through_switch` asks the network what becomes of the message,
+and `arrive` checks again whether the link and the receiver are up.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -28,6 +28,7 @@ from heapq import heappop, heappush
 from random import Random
 from typing import Any, ClassVar, NoReturn, Self, cast
 
+from clusterlab.core import effects as kinds
 from clusterlab.core import faults, roster
 from clusterlab.core.delays import draw_ms
 from clusterlab.core.errors import NodeError, unknown_receiver
@@ -40,11 +41,8 @@ from clusterlab.core.node import (
     Message,
     Node,
     NodeId,
-    Note,
     RawEffect,
-    Save,
     Send,
-    SetTimer,
     Timer,
     handle_event,
 )
@@ -162,7 +160,8 @@ class World:
 
     def start(self, host: Host, cause: int | None = None) -> None:
         """Run a node's `on_start`."""
-        self._run_step(host, None, None, self._log_step(host, "start", {}, cause))
+        seq = self._log_step(host, "start", {}, cause)
+        self._run_step(host, src=None, payload=None, cause=seq)
 
     def add_server(self, node: Node) -> None:
         """Add a server and start it."""
@@ -212,7 +211,7 @@ class World:
     def state(self, name: NodeId) -> dict[str, Any]:
         """Return a copy of a node's fields, or of its disk if it has crashed."""
         host = self.hosts[name]
-        return host.node.state() if host.alive else host.read_disk()
+        return host.node.state() if host.alive else host.disk.read()
 
     def health(self, name: NodeId) -> Health:
         """Return whether a node is up, paused or crashed."""
@@ -270,24 +269,24 @@ class World:
         """Fire a pending timer. `cause` is the event that set it."""
         del host.timers[timer]
         seq = self._log_step(host, "fire", {"timer": timer}, cause) if self.is_recording else None
-        self._run_step(host, None, timer, seq)
+        self._run_step(host, src=None, payload=timer, cause=seq)
 
     def arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
         """Deliver a message that has reached its host, unless the host or the link is down."""
         may_be_down = not host.alive or channel.healthy_delays is None
         reason = self.links.drop_reason(host, channel) if may_be_down else None
         if reason is not None:
-            self._turn_away(host, channel.src, msg, reason, cause)
+            self._drop_on_arrival(host, channel.src, msg, reason, cause)
         elif self.is_recording:
             self._deliver(host, channel.src, msg, cause)
         else:
             self._run_step(host, channel.src, msg, None)
 
-    def _turn_away(
+    def _drop_on_arrival(
         self, host: Host, src: NodeId, msg: Message, reason: str, cause: int | None
     ) -> None:
         if src == WORLD:
-            host.calls.clear()  # the node has crashed, so these operations will get no result
+            host.abandon_calls(still_queued=self.queue.count_submitted(host))  # it has crashed
         else:
             self._log_drop(host.id, src, msg, reason, cause)
             self._report_change()
@@ -359,32 +358,34 @@ class World:
             if queue.count >= self._next_size_check:
                 self._check_size()
             entry = heappop(heap)
-            due_ms, number, host, channel, m, cause, _ = entry
+            due_ms, number, host, channel, payload, cause, _ = entry
             if removed and number in removed:
                 removed.discard(number)
-                continue
-            if channel is None and host.timers.get(m) != number:
+                continue  # the message was dropped, held or delivered by hand
+            if channel is None and host.timers.get(payload) != number:
                 continue  # the timer was canceled or reset, or the node crashed
             steps_max -= 1
-            # An entry that has waited at a paused node is overdue. (max() is ten times slower.)
-            if due_ms > self.now_ms:  # noqa: PLR1730
+            if due_ms > self.now_ms:
                 self.now_ms = due_ms
+            elif not host.paused:  # it may be overdue after a pause, and the trace needs the truth
+                entry = (self.now_ms, *entry[1:])
+
             if host.paused:
                 host.missed.append(entry)
-            elif channel is not None and (channel.healthy_delays is None or not host.alive):
-                self.arrive(host, channel, m, cause)  # which may drop the message
+                continue
+            if channel is None:
+                del host.timers[payload]
+                src = None
+            elif channel.healthy_delays is not None and host.alive:
+                src = channel.src
             else:
-                seq = None
-                if records is not None:
-                    seq = len(records)
-                    # An overdue step is recorded with the time at which it really happens.
-                    is_punctual = due_ms is self.now_ms  # not ==, since 5 and 5.0 are saved apart
-                    records.append(entry if is_punctual else (self.now_ms, *entry[1:]))
-                if channel is None:
-                    del host.timers[m]
-                    self._run_step(host, None, m, seq)
-                else:
-                    self._run_step(host, channel.src, m, seq)
+                self.arrive(host, channel, payload, cause)  # which may drop the message
+                continue
+            seq = None
+            if records is not None:
+                seq = len(records)
+                records.append(entry)
+            self._run_step(host, src, payload, seq)
         self.trace.update_events()
 
     def _check_size(self) -> None:
@@ -397,44 +398,44 @@ class World:
     # --- One step and its effects ---
 
     def _run_step(
-        self, host: Host, src: NodeId | None, m: Message | None, cause: int | None
+        self, host: Host, src: NodeId | None, payload: Message | None, cause: int | None
     ) -> None:
         """Run a node's handler, and perform its effects, or only some if the node crashes.
 
-        `src` and `m` identify the event as in `handle_event`, and `cause` is its place in the
-        trace.
+        Args:
+            host: Where the step happens.
+            src: The sender of a message, or None for a timer or a start.
+            payload: The message or timer, or None for a start.
+            cause: The step's place in the trace.
         """
         observers = self.observers
         if observers:
             for observer in observers:
-                observer.before_step(host, src, m)
+                observer.before_step(host, src, payload)
         try:
-            effects = handle_event(host.node, src, m, host.env, host.tracker)
+            effects = handle_event(host.node, src, payload, host.env, host.tracker)
         except NodeError as error:
             self._fail(host, error, cause)
         crash_after = host.crash_after
         if crash_after is not None:
             effects = effects[:crash_after]
+
         for effect in effects:
-            kind = effect[0]
-            if kind is Send:
-                _, dst, msg = effect
-                channel = host.channels.get(dst)
-                if channel is not None and channel.healthy_delays is not None:
-                    low_ms, spread_ms = channel.healthy_delays
-                    delay_ms = low_ms + self.random.random() * spread_ms
-                    self._schedule(channel.target, channel, msg, delay_ms)
-                elif dst == WORLD:
-                    self._send_to_world(host, msg, cause)
-                else:
-                    self._send(host, dst, msg, cause)
-            elif kind is SetTimer:
-                _, timer, delay = effect
-                local_ms = draw_ms(delay, self.random.random)
-                delay_ms = local_ms / host.clock.rate
-                host.timers[timer] = self._schedule(host, None, timer, delay_ms, local_ms)
+            if effect[0] is not Send:
+                self._perform_local_effect(host, effect, cause)
+                continue
+            _, dst, msg = effect
+            if dst == WORLD:
+                self._send_to_world(host, msg, cause)
+                continue
+            channel = host.channels.get(dst) or self._open_channel(host, dst, msg, cause)
+            if delays := channel.healthy_delays or self.links.refresh(channel):
+                low_ms, spread_ms = delays
+                delay_ms = low_ms + self.random.random() * spread_ms
+                self._schedule(channel.target, channel, msg, delay_ms)
             else:
-                self._perform(host, effect, cause)
+                self._send_through_switch(channel, msg, cause)
+
         if crash_after is not None:
             host.crash_after = None
             self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), cause)
@@ -443,24 +444,26 @@ class World:
             self._note_status(host, host.read_status, cause)
         if observers:
             for observer in observers:
-                observer.after_step(host, src, m, effects)
+                observer.after_step(host, src, payload, effects)
 
-    def _perform(self, host: Host, effect: RawEffect, cause: int | None) -> None:
-        """Perform one of the rarer effects: Save, Note or CancelTimer."""
-        kind = effect[0]
-        if kind is Save:
-            _, values = effect
-            host.save(values)
-            if self.is_recording:
-                self._log(host.id, "save", {"values": values}, cause)
-        elif kind is Note:
-            _, name, details = effect
-            data: NoteData = {"name": name, "data": details}
-            self.last_note_seq = self._log(host.id, "note", data, cause)
-        else:
-            _, timer = effect
-            if host.timers.pop(timer, None) is not None and self.is_recording:
-                self._log(host.id, "cancel_timer", {"timer": timer}, cause)
+    def _perform_local_effect(self, host: Host, effect: RawEffect, cause: int | None) -> None:
+        """Set or cancel a timer, write to the disk, or add a note to the trace."""
+        match effect:
+            case kinds.SetTimer, timer, delay:
+                local_ms = draw_ms(delay, self.random.random)
+                delay_ms = local_ms / host.clock.rate
+                host.timers[timer] = self._schedule(host, None, timer, delay_ms, local_ms)
+            case kinds.CancelTimer, timer:
+                was_pending = host.timers.pop(timer, None) is not None
+                if was_pending and self.is_recording:
+                    self._log(host.id, "cancel_timer", {"timer": timer}, cause)
+            case kinds.Save, changes:
+                host.disk.write(host.node, changes)
+                if self.is_recording:
+                    self._log(host.id, "save", {"values": changes}, cause)
+            case kinds.Note, name, details:
+                data: NoteData = {"name": name, "data": details}
+                self.last_note_seq = self._log(host.id, "note", data, cause)
 
     def _note_status(self, host: Host, read: Callable[[Node], Any], cause: int | None) -> None:
         try:
@@ -483,37 +486,30 @@ class World:
 
     # --- Sending ---
 
-    def _send(self, host: Host, dst: NodeId, msg: Message, cause: int | None) -> None:
-        """Send over a link that has faults or hasn't been used since the last fault."""
+    def _open_channel(self, host: Host, dst: NodeId, msg: Message, cause: int | None) -> Channel:
+        """Create a link for its first message, or fail if there is no such receiver."""
         if dst not in self.hosts:
             self._fail(host, unknown_receiver(host.node, msg, dst, self.hosts), cause)
-        channel = self.links.channel(host.id, dst)
-        channel.healthy_delays = self.links.switch.healthy_delays.get((host.id, dst))
-        if channel.healthy_delays is not None:
-            low_ms, spread_ms = channel.healthy_delays
-            self._schedule(channel.target, channel, msg, low_ms + self.random.random() * spread_ms)
-            return
-        match self.links.switch.transmit(host.id, dst, self.random.random):
+        return self.links.channel(host.id, dst)
+
+    def _send_through_switch(self, channel: Channel, msg: Message, cause: int | None) -> None:
+        """Send over a link that may lose, duplicate or reorder the message."""
+        src, dst = channel.src, channel.target.id
+        match self.links.switch.transmit(src, dst, self.random.random):
             case str(reason):
                 data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
-                sent = self._log(host.id, "send", data, cause) if self.is_recording else None
-                self._log_drop(dst, host.id, msg, reason, sent)
+                sent = self._log(src, "send", data, cause) if self.is_recording else None
+                self._log_drop(dst, src, msg, reason, sent)
             case [original, *duplicates]:
-                sent = self._send_original(channel, msg, original, cause)
+                if original.reordered:
+                    sent = self._schedule_copy(channel, msg, original, "send", cause)
+                else:
+                    sent = len(self.trace) if self.is_recording else None
+                    self._schedule(channel.target, channel, msg, original.delay_ms)
                 for duplicate in duplicates:
-                    self._send_irregular(channel, msg, duplicate, "duplicate", sent)
+                    self._schedule_copy(channel, msg, duplicate, "duplicate", sent)
 
-    def _send_original(
-        self, channel: Channel, msg: Message, copy: MessageCopy, cause: int | None
-    ) -> int | None:
-        """Schedule a message that a faulty link lets through, and return its event."""
-        if copy.reordered:
-            return self._send_irregular(channel, msg, copy, "send", cause)
-        seq = len(self.trace) if self.is_recording else None
-        self._schedule(channel.target, channel, msg, copy.delay_ms)
-        return seq
-
-    def _send_irregular(
+    def _schedule_copy(
         self, channel: Channel, msg: Message, copy: MessageCopy, kind: EventKind, cause: int | None
     ) -> int | None:
         """Schedule a duplicate or a message that may be overtaken, and return its event.
@@ -532,15 +528,20 @@ class World:
         return seq
 
     def _schedule(
-        self, host: Host, channel: Channel | None, m: Message, ms: float, local_ms: float = 0.0
+        self,
+        host: Host,
+        channel: Channel | None,
+        payload: Message,
+        delay_ms: float,
+        local_ms: float = 0.0,
     ) -> int:
-        """Queue and record a message or timer that is due in `ms`. Return its entry's number.
+        """Queue and record a message or timer, and return its entry's number.
 
         A timer has no `channel`, and `local_ms` is its delay by the node's own clock, which may
         run fast or slow. The entry is also the trace's record of the send, so its `cause` is its
         own place in the trace, which becomes the cause of the delivery.
         """
-        due_ms = self.now_ms + ms
+        due_ms = self.now_ms + delay_ms
         if channel is not None:
             # Links are FIFO, so a message never arrives before an earlier one.
             if due_ms < channel.last_due_ms:  # noqa: PLR1730 - max() is ten times slower
@@ -551,10 +552,10 @@ class World:
         entry: Entry
         if self.is_recording:
             records = self.trace.records
-            entry = (due_ms, number, host, channel, m, len(records), local_ms)
+            entry = (due_ms, number, host, channel, payload, len(records), local_ms)
             records.append(entry)
         else:
-            entry = (due_ms, number, host, channel, m, None, local_ms)
+            entry = (due_ms, number, host, channel, payload, None, local_ms)
         heappush(queue.heap, entry)
         if self.observers and channel is not None:
             for observer in self.observers:
@@ -584,7 +585,7 @@ class World:
         if host is not None:
             if not faults.has_effect(fault, self.health(host.id)):
                 return False
-            if isinstance(fault, faults.DiskFault) and not fault.change_disk(host):
+            if isinstance(fault, faults.DiskFault) and not fault.change_disk(host.disk):
                 return False
             if isinstance(fault, faults.Kill) and fault.effects is not None:
                 host.crash_after = fault.effects  # recorded when the node crashes
@@ -619,7 +620,7 @@ class World:
             case faults.Restart(disk=disk):
                 host.restart(keep_disk=disk == "keep")
                 self.start(host, seq)
-                host.corrupted = ()  # kept until now, since monitors may read them at the start
+                host.disk.damage = ()  # kept until now, since monitors may read them at the start
             case faults.Pause():
                 host.paused = True
             case faults.Resume():
@@ -631,7 +632,9 @@ class World:
                 host.set_clock(fault.clock(self.now_ms))
 
     def _crash(self, host: Host) -> None:
-        host.crash(queued_calls=self.queue.count_submitted(host) if host.calls else 0)
+        host.crash()
+        if host.calls:
+            host.abandon_calls(still_queued=self.queue.count_submitted(host))
         for _, _, _, channel, msg, cause, _ in host.missed:
             if channel is not None and channel.src != WORLD:  # it had waited at the paused node
                 self._log_drop(host.id, channel.src, msg, "dead", cause)

@@ -108,3 +108,12 @@ def test_a_world_has_no_threads_clock_or_output(name):
 def test_a_simulated_cluster_offers_few_names():
     names = [name for name in dir(Cluster(Raft.group(1), engine="sim")) if name[0] != "_"]
     assert len(names) <= 60
+
+
+def test_an_operation_that_reaches_a_crashed_node_takes_no_later_one_with_it():
+    world = World(Raft.group(1))
+    world.apply(Kill("n1"))
+    world.submit("n1", Put("x", 1))
+    later = world.submit("n1", Put("y", 2))
+    world.advance(world.now_ms, steps_max=1)
+    assert world.hosts["n1"].calls == [later]

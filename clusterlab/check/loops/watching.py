@@ -77,7 +77,7 @@ class GoalWatch(Observer):
 
     def _remains(self, host: Host) -> Node:
         has_only_disk = not host.alive and self._faults.allows(Restart)
-        return restart(host.node, host.disk) if has_only_disk else host.node
+        return restart(host.node, host.disk.fields) if has_only_disk else host.node
 
     def copy_to(self, world: World) -> Self:
         """Return a watch that continues this one in a copy of its world."""
