@@ -53,6 +53,7 @@ from clusterlab.exercises.small_models import SmallModelCheck
 from clusterlab.exercises.source.stubs import CALLS_THE_SOLUTION, reference_class
 from clusterlab.exercises.state_outside_nodes import SharedState
 from clusterlab.exercises.unit_tests import UNIT_TEST_FAILED, GeneratedTests
+from clusterlab.replay.replay import replay
 from clusterlab.runner.timeouts import HandlerTimeout, start_watchdog
 
 SEARCH_AFTER_FAILURE_S = 0.8
@@ -107,7 +108,11 @@ def evaluate(
     if is_proxy and other_parts(exercise):
         recorder = evaluation.recorder
         extra_effects = recorder.effects_beyond(reference_class(answer))
-        grading = grading._replace(extra_effects=extra_effects, has_raised=recorder.has_raised)
+        grading = grading._replace(
+            extra_effects=extra_effects,
+            has_raised=recorder.has_raised,
+            called_in_failure=sorted(evaluation.called_in_failure()),
+        )
     return replace(verdict, exercise=exercise.name, grading=grading)
 
 
@@ -138,6 +143,7 @@ class _Evaluation:
         self.search_s = search_s
         self.only = only
         self.called = set[str]()
+        self.counterexample: Trace | None = None
         self.failed_tests: list[str] = []
         # Inspect the class as the learner wrote it, before its methods are wrapped.
         self.watched = methods_by_code(answer) if other_parts(exercise) else {}
@@ -172,6 +178,16 @@ class _Evaluation:
             return failed(problem) if problem else verdict
         return self._diagnose(verdict, has_finished=has_finished)
 
+    def called_in_failure(self) -> set[str]:
+        """The methods that the counterexample calls, or else all that the checks have called."""
+        if self.counterexample is None:
+            return self.called
+        called = set[str]()
+        with suppress(*RAISED_BY_ANSWERS), noting_calls(self.watched, called):
+            if replay(self.counterexample, self.counterexample.nodes).ok:
+                return called
+        return self.called
+
     def _check_with_frozen_counters(self) -> Feedback:
         """Run the checks, and run them again if a frozen counter turns out to affect behavior."""
         verdict = self._run_checks()
@@ -184,6 +200,7 @@ class _Evaluation:
     def _run_checks(self) -> Feedback:
         """Run the unit tests, the generated tests and the searches, up to the first failure."""
         exercise, answer, say = self.exercise, self.answer, self.say
+        self.counterexample = None
         tests = tuple(test for test in exercise.tests if self.only in ("", test.description))
         if (failure := _run_unit_tests(exercise._replace(tests=tests), answer)) is not None:
             return failure
@@ -204,6 +221,7 @@ class _Evaluation:
 
     def _failure(self, result: CheckResult) -> Feedback:
         verdict = _failure_from(self.exercise, self.answer, result)
+        self.counterexample = None if result.stall else result.trace  # a stall outlasts its trace
         growing = [name for name in self.growing_counters if name not in self.frozen_counters]
         return _with_growing_fields(verdict, growing) if result.has_given_up else verdict
 

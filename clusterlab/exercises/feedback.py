@@ -84,6 +84,8 @@ class Grading(NamedTuple):
     """The methods of a homework's other parts that ran in the teacher's version."""
     called: Sequence[str] = ()
     """If the homework has other parts, the methods that the tests and checks have called."""
+    called_in_failure: Sequence[str] = ()
+    """Those of them that the counterexample calls, or all of them if there is none."""
     extra_effects: Sequence[str] = ()
     """If it has other parts, what the answer does and the teacher's doesn't: "sends a message"."""
     has_raised: bool = False
@@ -92,8 +94,8 @@ class Grading(NamedTuple):
     """The descriptions of all unit tests that fail, if they were all run."""
     doubt: str = ""
     """If another part of the homework may be to blame for the failure, the reason."""
-    is_about_later_parts: bool = False
-    """Whether the doubt ends if a public test fails, because those don't need the later parts."""
+    is_about_missing_parts: bool = False
+    """Whether the doubt is only about parts that the class lacks. A later answer may have them."""
     stall: str = ""
     """If a run got stuck, how it did, in words that fit every answer with the same mistake."""
     results: Sequence[dict[str, Any]] | None = None

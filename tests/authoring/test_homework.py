@@ -19,6 +19,7 @@ from clusterlab import (
 from clusterlab._authoring import handout
 from clusterlab._authoring.release import release
 from clusterlab.classroom.grading.checkers.exercise import check_answer
+from clusterlab.classroom.grading.checkers.mentions import mentions_in_source, reachable
 from clusterlab.classroom.grading.grades import StudentWork
 from clusterlab.classroom.grading.scoring import _for_student
 from clusterlab.classroom.grading.submissions.cells import read_cells
@@ -447,9 +448,23 @@ class Second(First):
 def test_a_bug_in_a_helper_of_part_1_does_not_count_against_part_2(condition, helper):
     code = SHARES_A_HELPER.format(compares="<", keyword="while", condition=condition)
     doubt = grade(code, "60/post").grading.doubt
-    assert f"{helper}, it may rely on the answer to 60/ready" in doubt
-    first = grade(code, "60/ready")
-    assert (first.ok, first.grading.doubt) == (False, "")
+    assert f"{helper} with the answer to 60/ready" in doubt
+    assert f"{helper} with the answer to 60/post" in grade(code, "60/ready").grading.doubt
+
+
+def test_a_part_mentions_what_its_helpers_do_but_not_a_message_field_or_another_part():
+    code = SHARES_A_HELPER.format(compares="==", keyword="if", condition="self.ready(post)")
+    cell = ("cell", f"{code}check_exercise('60/post', Second)")
+    mentions = mentions_in_source(find_attempts([cell])["60/post"][0].source)
+    assert reachable(mentions, ["ready"]) == {
+        "is_next",
+        "self.is_next",
+        "follows",
+        "seen",
+        "self.seen",
+    }
+    assert "follows" in reachable(mentions, ["on_post"])
+    assert "follows" not in reachable(mentions, ["on_post"], without=["ready"])
 
 
 @pytest.mark.long

@@ -256,17 +256,16 @@ def _outcome(
 
 
 def _doubt_about_parts(
-    task: Task, answers: list[KeyedCandidate], known: Mapping[str, Feedback], outcome: _Outcome
+    task: Task, answers: list[KeyedCandidate], known: Mapping[str, Feedback]
 ) -> str:
     """Why another part of the homework may be to blame for a task's failure, or ""."""
     later_answers = [known.get(key) for answer, key in answers if answer.condition is not None]
-    fails_with_own_later_part = any(
+    is_settled = any(  # it also fails in a class that has the parts which this one lacks
         verdict is not None and verdict.grading.begun and not (verdict.ok or verdict.grading.doubt)
         for verdict in later_answers
     )
-    is_cleared = fails_with_own_later_part or outcome.for_student.failure_kind != "hidden test"
     gradings = (_verdict(task, entry, known).grading for entry in _attempted(answers, known))
-    doubts = (each.doubt for each in gradings if not (each.is_about_later_parts and is_cleared))
+    doubts = (each.doubt for each in gradings if not (each.is_about_missing_parts and is_settled))
     return next(filter(None, doubts), "")
 
 
@@ -326,7 +325,7 @@ def grade_of(
         verdict = outcome.verdict if outcome else failed("")
         doubt = verdict.sentence if verdict.grading.ungraded is not None else task.doubt(work)
         if outcome and not doubt and not verdict.ok:
-            doubt = _doubt_about_parts(task, answers, known, outcome)
+            doubt = _doubt_about_parts(task, answers, known)
             details |= {name: replace(verdict, exercise=name)} if doubt else {}
         if doubt and not verdict.ok:
             ungraded.append(name)
