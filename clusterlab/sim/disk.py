@@ -45,7 +45,10 @@ class Disk:
         return fields
 
     def write(self, node: Node, changes: Mapping[str, Any]) -> None:
-        """Perform a node's `Save` effect, which has these changes."""
+        """Perform a node's `Save` effect, which has these changes.
+
+        Only a `Patch` is applied. For any other change, the node has the field's whole new value.
+        """
         for name, change in changes.items():
             if type(change) is Patch:
                 apply_patch(self.fields[name], change)

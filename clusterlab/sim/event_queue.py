@@ -94,14 +94,14 @@ class EventQueue:
     def pending(self, owner: Host | None = None) -> list[Scheduled]:
         """Return the entries that still count, or only those of one node, sorted by due time."""
         entries = self.heap if owner is None else (e for e in self.heap if e[_HOST] is owner)
-        return sorted(map(_as_scheduled, filter(self._still_counts, entries)))
+        return sorted(map(_as_scheduled, filter(self._is_pending, entries)))
 
     def compact(self) -> list[Scheduled]:
         """Discard the entries that no longer count, and return the others as `pending` does."""
         self.heap[:] = pending = self.pending()
         return pending
 
-    def _still_counts(self, entry: Entry) -> bool:
+    def _is_pending(self, entry: Entry) -> bool:
         _, number, host, channel, payload, _, _ = entry
         if channel is None:
             return host.timers.get(payload) == number
@@ -112,7 +112,7 @@ class EventQueue:
     def messages(self) -> list[Scheduled]:
         """Return the messages in flight, sorted by due time."""
         entries = (entry for entry in self.heap if entry[_CHANNEL] is not None)
-        return sorted(map(_as_scheduled, filter(self._still_counts, entries)))
+        return sorted(map(_as_scheduled, filter(self._is_pending, entries)))
 
     def in_flight(self, now_ms: float) -> list[InFlight]:
         """Describe the messages in flight, sorted by due time."""
@@ -127,7 +127,8 @@ class EventQueue:
         if cause in self.held:
             return self.held[cause]
         for entry in self.heap:
-            if entry[_CAUSE] == cause and entry[_CHANNEL] and self._still_counts(entry):
+            is_message = entry[_CHANNEL] is not None
+            if is_message and entry[_CAUSE] == cause and self._is_pending(entry):
                 return _as_scheduled(entry)
         return None
 

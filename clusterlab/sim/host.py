@@ -154,9 +154,10 @@ def copy_hosts(hosts: Iterable[Host], copies: Copies) -> None:
     # The hosts refer to each other, so all copies must exist before any is filled.
     pairs = [(host, object.__new__(Host)) for host in hosts]
     for host, new in pairs:
-        tracker = host.tracker.copy()
-        for old, copy in ((host, new), (host.tracker, tracker), (host.node, tracker.node)):
-            copies[id(old)] = old, copy
+        tracker = host.tracker.copy()  # a tracker belongs to its node, so this copies both
+        copies[id(host)] = host, new
+        copies[id(host.tracker)] = host.tracker, tracker
+        copies[id(host.node)] = host.node, tracker.node
     for host, new in pairs:
         for name, value in vars(host).items():
             setattr(new, name, copy_graph(value, copies))

@@ -161,7 +161,7 @@ class World:
     def start(self, host: Host, cause: int | None = None) -> None:
         """Run a node's `on_start`."""
         seq = self._log_step(host, "start", {}, cause)
-        self._run_step(host, src=None, payload=None, cause=seq)
+        self._run_step(host, src=None, payload=None, step=seq)
 
     def add_server(self, node: Node) -> None:
         """Add a server and start it."""
@@ -269,7 +269,7 @@ class World:
         """Fire a pending timer. `cause` is the event that set it."""
         del host.timers[timer]
         seq = self._log_step(host, "fire", {"timer": timer}, cause) if self.is_recording else None
-        self._run_step(host, src=None, payload=timer, cause=seq)
+        self._run_step(host, src=None, payload=timer, step=seq)
 
     def arrive(self, host: Host, channel: Channel, msg: Message, cause: int | None) -> None:
         """Deliver a message that has reached its host, unless the host or the link is down."""
@@ -311,8 +311,8 @@ class World:
     def deliver_again(self, src: NodeId, dst: NodeId, msg: Message, sent: int | None) -> None:
         """If its receiver is up, deliver an earlier message again, whatever the link's state."""
         if self.hosts[dst].alive:
-            copy = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, sent)
-            self._deliver(self.hosts[dst], src, msg, copy)
+            seq = self._log(src, "duplicate", {"dst": dst, "msg": msg, "delay_ms": 0.0}, sent)
+            self._deliver(self.hosts[dst], src, msg, seq)
 
     def _deliver(self, host: Host, src: NodeId, msg: Message, cause: int | None) -> None:
         seq = self._log_step(host, "deliver", {"src": src, "msg": msg}, cause)
@@ -398,7 +398,7 @@ class World:
     # --- One step and its effects ---
 
     def _run_step(
-        self, host: Host, src: NodeId | None, payload: Message | None, cause: int | None
+        self, host: Host, src: NodeId | None, payload: Message | None, step: int | None
     ) -> None:
         """Run a node's handler, and perform its effects, or only some if the node crashes.
 
@@ -406,7 +406,7 @@ class World:
             host: Where the step happens.
             src: The sender of a message, or None for a timer or a start.
             payload: The message or timer, or None for a start.
-            cause: The step's place in the trace.
+            step: The step's place in the trace, which is the cause of its effects.
         """
         observers = self.observers
         if observers:
@@ -415,38 +415,38 @@ class World:
         try:
             effects = handle_event(host.node, src, payload, host.env, host.tracker)
         except NodeError as error:
-            self._fail(host, error, cause)
+            self._fail(host, error, step)
         crash_after = host.crash_after
         if crash_after is not None:
             effects = effects[:crash_after]
 
         for effect in effects:
             if effect[0] is not Send:
-                self._perform_local_effect(host, effect, cause)
+                self._perform_local_effect(host, effect, step)
                 continue
             _, dst, msg = effect
             if dst == WORLD:
-                self._send_to_world(host, msg, cause)
+                self._send_to_world(host, msg, step)
                 continue
-            channel = host.channels.get(dst) or self._open_channel(host, dst, msg, cause)
+            channel = host.channels.get(dst) or self._open_channel(host, dst, msg, step)
             if delays := channel.healthy_delays or self.links.refresh(channel):
                 low_ms, spread_ms = delays
                 delay_ms = low_ms + self.random.random() * spread_ms
                 self._schedule(channel.target, channel, msg, delay_ms)
             else:
-                self._send_through_switch(channel, msg, cause)
+                self._send_through_switch(channel, msg, step)
 
         if crash_after is not None:
             host.crash_after = None
-            self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), cause)
+            self._log(host.id, "kill", faults.Kill(host.id, crash_after).data(), step)
             self._crash(host)
         elif host.read_status is not None:
-            self._note_status(host, host.read_status, cause)
+            self._note_status(host, host.read_status, step)
         if observers:
             for observer in observers:
                 observer.after_step(host, src, payload, effects)
 
-    def _perform_local_effect(self, host: Host, effect: RawEffect, cause: int | None) -> None:
+    def _perform_local_effect(self, host: Host, effect: RawEffect, step: int | None) -> None:
         """Set or cancel a timer, write to the disk, or add a note to the trace."""
         match effect:
             case kinds.SetTimer, timer, delay:
@@ -456,16 +456,16 @@ class World:
             case kinds.CancelTimer, timer:
                 was_pending = host.timers.pop(timer, None) is not None
                 if was_pending and self.is_recording:
-                    self._log(host.id, "cancel_timer", {"timer": timer}, cause)
+                    self._log(host.id, "cancel_timer", {"timer": timer}, step)
             case kinds.Save, changes:
                 host.disk.write(host.node, changes)
                 if self.is_recording:
-                    self._log(host.id, "save", {"values": changes}, cause)
+                    self._log(host.id, "save", {"values": changes}, step)
             case kinds.Note, name, details:
                 data: NoteData = {"name": name, "data": details}
-                self.last_note_seq = self._log(host.id, "note", data, cause)
+                self.last_note_seq = self._log(host.id, "note", data, step)
 
-    def _note_status(self, host: Host, read: Callable[[Node], Any], cause: int | None) -> None:
+    def _note_status(self, host: Host, read: Callable[[Node], Any], step: int | None) -> None:
         try:
             status = read(host.node)
             if status is host.last_status or status == host.last_status:
@@ -476,33 +476,33 @@ class World:
             check_status(host.node)
             raise
         host.last_status = self.statuses[host.id] = status
-        self._log(host.id, "state", status, cause)
+        self._log(host.id, "state", status, step)
 
-    def _fail(self, host: Host, error: NodeError, cause: int | None) -> NoReturn:
+    def _fail(self, host: Host, error: NodeError, step: int | None) -> NoReturn:
         """Record a node's error, crash the node, and raise the error."""
-        self._log(host.id, "error", {"error": str(error)}, cause)
+        self._log(host.id, "error", {"error": str(error)}, step)
         self._crash(host)
         raise error
 
     # --- Sending ---
 
-    def _open_channel(self, host: Host, dst: NodeId, msg: Message, cause: int | None) -> Channel:
+    def _open_channel(self, host: Host, dst: NodeId, msg: Message, step: int | None) -> Channel:
         """Create a link for its first message, or fail if there is no such receiver."""
         if dst not in self.hosts:
-            self._fail(host, unknown_receiver(host.node, msg, dst, self.hosts), cause)
+            self._fail(host, unknown_receiver(host.node, msg, dst, self.hosts), step)
         return self.links.channel(host.id, dst)
 
-    def _send_through_switch(self, channel: Channel, msg: Message, cause: int | None) -> None:
+    def _send_through_switch(self, channel: Channel, msg: Message, step: int | None) -> None:
         """Send over a link that may lose, duplicate or reorder the message."""
         src, dst = channel.src, channel.target.id
         match self.links.switch.transmit(src, dst, self.random.random):
             case str(reason):
                 data: SendData = {"dst": dst, "msg": msg, "delay_ms": None}
-                sent = self._log(src, "send", data, cause) if self.is_recording else None
+                sent = self._log(src, "send", data, step) if self.is_recording else None
                 self._log_drop(dst, src, msg, reason, sent)
             case [original, *duplicates]:
                 if original.reordered:
-                    sent = self._schedule_copy(channel, msg, original, "send", cause)
+                    sent = self._schedule_copy(channel, msg, original, "send", step)
                 else:
                     sent = len(self.trace) if self.is_recording else None
                     self._schedule(channel.target, channel, msg, original.delay_ms)
@@ -562,13 +562,13 @@ class World:
                 observer.after_send(entry)
         return number
 
-    def _send_to_world(self, host: Host, msg: Message, cause: int | None) -> None:
+    def _send_to_world(self, host: Host, msg: Message, step: int | None) -> None:
         """Record the start or result of an operation, and notify the operation's caller."""
         if not isinstance(msg, (Invoked, Returned)):
-            self._log(host.id, "send", {"dst": WORLD, "msg": msg, "delay_ms": None}, cause)
+            self._log(host.id, "send", {"dst": WORLD, "msg": msg, "delay_ms": None}, step)
             return
         kind: EventKind = "invoke" if isinstance(msg, Invoked) else "return"
-        self.last_note_seq = self._log(host.id, kind, msg, cause)
+        self.last_note_seq = self._log(host.id, kind, msg, step)
         if host.calls:
             complete_call(host.calls, msg)
 
@@ -582,29 +582,33 @@ class World:
         """Like `apply`, but leave the parts of a `CompoundFault` to the caller."""
         name = fault.affected_node
         host = None if name is None else self.hosts.get(name)
-        if host is not None:
-            if not faults.has_effect(fault, self.health(host.id)):
-                return False
-            if isinstance(fault, faults.DiskFault) and not fault.change_disk(host.disk):
-                return False
-            if isinstance(fault, faults.Kill) and fault.effects is not None:
-                host.crash_after = fault.effects  # recorded when the node crashes
-                return True
-        if not isinstance(fault, faults.MessageFault):
-            self._apply_to_cluster(fault, host)
-        elif not apply_message_fault(fault, self.queue, self.trace, self.now_ms):
+        if host is not None and not faults.has_effect(fault, self.health(host.id)):
             return False
-        for observer in self.observers:
-            observer.after_fault(fault)
-        self._report_change()
-        return True
+        match fault:
+            case faults.Kill(effects=int(count)) if host is not None:
+                host.crash_after = count
+                return True  # it is recorded and reported when the node crashes
+            case faults.MessageFault():
+                took_effect = apply_message_fault(fault, self.queue, self.trace, self.now_ms)
+            case faults.DiskFault() if host is not None:
+                took_effect = fault.change_disk(host.disk)
+                if took_effect:
+                    self._record_and_apply(fault, host)
+            case _:
+                self._record_and_apply(fault, host)
+                took_effect = True
+        if took_effect:
+            for observer in self.observers:
+                observer.after_fault(fault)
+            self._report_change()
+        return took_effect
 
     def cancel_pending_kills(self) -> None:
         """Cancel each `Kill` with `effects` whose node hasn't crashed yet."""
         for host in self.hosts.values():
             host.crash_after = None
 
-    def _apply_to_cluster(self, fault: Fault, host: Host | None) -> None:
+    def _record_and_apply(self, fault: Fault, host: Host | None) -> None:
         seq = self.trace.append(self.now_ms, fault.affected_node, fault.kind, fault.data())
         self.links.apply(fault)
         if host is not None:
@@ -619,8 +623,10 @@ class World:
                 self._crash(host)
             case faults.Restart(disk=disk):
                 host.restart(keep_disk=disk == "keep")
-                self.start(host, seq)
-                host.disk.damage = ()  # kept until now, since monitors may read them at the start
+                try:
+                    self.start(host, seq)
+                finally:
+                    host.disk.damage = ()  # kept until now, since a monitor reads it at the start
             case faults.Pause():
                 host.paused = True
             case faults.Resume():
@@ -635,9 +641,9 @@ class World:
         host.crash()
         if host.calls:
             host.abandon_calls(still_queued=self.queue.count_submitted(host))
-        for _, _, _, channel, msg, cause, _ in host.missed:
-            if channel is not None and channel.src != WORLD:  # it had waited at the paused node
-                self._log_drop(host.id, channel.src, msg, "dead", cause)
+        for entry in map(Scheduled._make, host.missed):  # these had waited at the paused node
+            if entry.src is not None and entry.src != WORLD:
+                self._log_drop(host.id, entry.src, entry.payload, "dead", entry.cause)
         host.missed.clear()
         # A message that an observer drops now is part of the crash, which is reported as a whole.
         observers, self.observers = self.observers, ()
