@@ -8,7 +8,7 @@ static images and the browser. We don't use NetworkX's layouts because those nee
 import math
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
+from itertools import batched, cycle, pairwise
 from random import Random
 from typing import Any, Literal, NamedTuple, TypeAlias
 from weakref import WeakKeyDictionary
@@ -28,8 +28,10 @@ Part: TypeAlias = Literal["details", "diagram", "tools", "state"]
 AUTO = "auto"
 NAMES = ("ring", "tiers", "line", "tree", "force")
 Links: TypeAlias = dict[NodeId, set[NodeId]]
+SPRINGS_PER_NODE = 25
+"""In a larger cluster, the pairs of nodes take turns, so that a layout's cost isn't quadratic."""
 ROUNDS = 80
-"""The number of iterations for the force-directed layout, which is enough for 50 nodes."""
+"""The number of iterations for the force-directed layout."""
 REGION_GAP = 0.04
 TWO, THREE = 2, 3
 TIER_ROWS = 8
@@ -181,13 +183,14 @@ def _recipients(trace: Trace) -> Links:
 
 
 def _names_in(value: object, names: set[NodeId], depth: int = 0) -> set[NodeId]:
-    if isinstance(value, str):
-        return {value} & names
+    """Return those of the names that occur in a container, at any depth up to a limit."""
     if isinstance(value, Mapping):
         value = [*value, *value.values()]
     if depth > MAX_NESTING or not isinstance(value, list | tuple | set | frozenset):
         return set()
-    return set().union(*(_names_in(item, names, depth + 1) for item in value))
+    found = names.intersection(item for item in value if isinstance(item, str))
+    nested = (item for item in value if not isinstance(item, str))
+    return found.union(*(_names_in(item, names, depth + 1) for item in nested))
 
 
 def _by_class(
@@ -387,15 +390,18 @@ def _force(servers: Sequence[NodeId], trace: Trace | None) -> dict[NodeId, Point
     random = Random(0)
     at = [complex(*point) for point in _line(servers).values()]
     at = [p + complex(0, random.uniform(-0.4, 0.4)) for p in at]
+    springs, per_round = list(pull.items()), SPRINGS_PER_NODE * count
+    if len(springs) > per_round:
+        random.shuffle(springs)
+    batches = cycle(batched(springs, per_round, strict=False))
     for step in range(ROUNDS):
         moves = [0j] * count
-        for i in range(count):
-            for j in range(i):
-                offset = at[i] - at[j]
-                far = abs(offset) or 1e-6
-                strength = best * best / far - pull[i, j] * far * far / best
-                moves[i] += offset / far * strength
-                moves[j] -= offset / far * strength
+        for (i, j), stiffness in next(batches):
+            offset = at[i] - at[j]
+            far = abs(offset) or 1e-6
+            strength = best * best / far - stiffness * far * far / best
+            moves[i] += offset / far * strength
+            moves[j] -= offset / far * strength
         heat = 0.1 * (1 - step / ROUNDS)
         at = [p + m / (abs(m) or 1) * min(abs(m), heat) for p, m in zip(at, moves, strict=True)]
     low = complex(min(p.real for p in at), min(p.imag for p in at))

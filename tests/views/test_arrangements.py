@@ -1,5 +1,6 @@
 """The line, tree, regions and force layouts, and the partition lines between fixed nodes."""
 
+from collections import Counter
 from math import dist
 
 import pytest
@@ -136,3 +137,11 @@ def test_partition_lines_separate_the_sides_and_avoid_nodes(
         by_side = [min(dist(middle, places[name]) for name in group) for group in groups]
         assert by_side[0] == pytest.approx(by_side[1], abs=1e-6), "no side is nearer to its wall"
         assert near[0] == pytest.approx(by_side[0], abs=1e-6)
+
+
+def test_a_large_force_layout_spreads_its_nodes_out():
+    servers = [f"n{number}" for number in range(120)]
+    laid = arrange("force", servers)
+    quarters = Counter((x < 0.5, y < 0.5) for x, y in laid.positions.values())
+    assert len(quarters) == 4
+    assert min(quarters.values()) > 15

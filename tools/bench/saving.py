@@ -5,6 +5,7 @@ from functools import partial
 from pathlib import Path
 
 from clusterlab import Client, Cluster, MultiPaxos, Raft, Trace, mixed_workload, save_html, show
+from clusterlab.core.node import Message, Node, NodeId, Timer, durable
 from tools.bench.machine import BenchPlan, timed
 from tools.bench.release import OURS, RELEASE, side_by_side, versions
 from tools.bench.results import Section
@@ -27,11 +28,70 @@ def measure(plan: BenchPlan) -> Section:
                     costs = {version: [one[version][way] for one in rounds] for version in paths}
                     peer = costs.get(RELEASE, ())
                     section.add(f"{label}: {way}", "runs", costs[OURS], RELEASE, peer, "≤ 2")
+    _add_large_clusters(section, plan)
     section.notes.append(
         "The run's time includes building its trace's events. Raft: 100 writes to five servers. "
         "Multi-Paxos: a client of three servers for 4 s, during which the leader crashes."
     )
     return section
+
+
+def _add_large_clusters(section: Section, plan: BenchPlan) -> None:
+    """Compare the cost of an event in a large cluster with that in a tenth of the cluster."""
+    large = 20 if plan.quick else 500
+    small = large // 10
+    runs = {f"{count} nodes": partial(costs_per_event, count) for count in (small, large)}
+    of_small, of_large = plan.interleave("gossip", 1 if plan.quick else 3, runs).values()
+    for way in of_large[0]:
+        ours, peer = [one[way] for one in of_large], [one[way] for one in of_small]
+        label = f"gossip among {large}: {way}"
+        section.add(label, "µs per event", ours, f"{small} nodes", peer, "≤ 2x")
+    section.notes.append("Gossip: for 2 s, each node tells a random peer its latest version.")
+
+
+def costs_per_event(node_count: int) -> dict[str, float]:
+    """The CPU time (µs) that each event of a gossip run takes to load, and to save as a page."""
+    names = [f"n{number}" for number in range(1, node_count + 1)]
+    nodes = [Gossiper(name, peers=tuple(peer for peer in names if peer != name)) for name in names]
+    with Cluster(nodes, engine="sim") as cluster:
+        cluster.run(2000)
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "run")
+        cluster.trace.save(path)
+        ways = {
+            "Trace.load": partial(Trace.load, path),
+            "save_html": partial(save_html, cluster, path.with_suffix(".html")),
+        }
+        return {way: timed(call)[1] * 1e6 / len(cluster.trace) for way, call in ways.items()}
+
+
+class Rumor(Message):
+    """The latest version that the sender has heard of."""
+
+    version: int
+
+
+class GossipDue(Timer):
+    """The timer for the next rumor."""
+
+
+class Gossiper(Node):
+    """A node that spreads the versions that n1 keeps creating."""
+
+    peers: tuple[NodeId, ...]
+    version: int = durable(0)
+
+    def on_start(self) -> None:
+        self.set_timer(GossipDue(), (80, 120))
+
+    def on_gossip_due(self, t: GossipDue) -> None:
+        if self.id == "n1":
+            self.version += 1
+        self.send(self.choose(self.peers), Rumor(self.version))
+        self.set_timer(t, (80, 120))
+
+    def on_rumor(self, src: NodeId, m: Rumor) -> None:
+        self.version = max(self.version, m.version)
 
 
 def costs_of_saving(name: str, length: int) -> dict[str, float]:
