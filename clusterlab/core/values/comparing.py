@@ -25,6 +25,7 @@ from clusterlab.core.values.shapes import (
 )
 
 _SAFE_FOR_BUILTIN_EQ = frozenset((int, str, bool, bytes, MethodType))
+_CONTAINERS = frozenset((dict, list, set))
 
 
 class _True: ...
@@ -153,7 +154,7 @@ def equal(one: Any, other: Any) -> bool:
     >>> 1 == True, equal(1, True), equal({"x": (1, 2)}, {"x": (1, 2.0)})
     (True, False, False)
     """
-    if one is other:
+    if one is other or _is_shallow_copy(one, other):
         return True
     try:
         return _equal(one, other)
@@ -170,15 +171,21 @@ def _equal(one: Any, other: Any) -> bool:
             return False
     elif cls in _SAFE_FOR_BUILTIN_EQ or hasattr(cls, "_field_values"):
         return cast(bool, one == other)  # for a message, this calls `equal_fields`
-    elif cls is dict and len(one) == len(other) and _has_same_items(one, other):
+    elif cls is dict and _is_shallow_copy(one, other):
         return True
     result = _compare_quickly(one, other)
     return _key(one) == _key(other) if result is None else result
 
 
-def _has_same_items(first: dict[Any, Any], second: dict[Any, Any]) -> bool:
-    """Whether two dicts of one size hold the same objects in the same order, as a copy does."""
-    return all(map(is_, first, second)) and all(map(is_, first.values(), second.values()))
+def _is_shallow_copy(first: Any, second: Any) -> bool:
+    """Whether two built-in containers hold the same objects in the same order."""
+    cls = type(first)
+    if cls not in _CONTAINERS or cls is not type(second) or len(first) != len(second):
+        return False
+    return not first or (
+        all(map(is_, first, second))
+        and (cls is not dict or all(map(is_, first.values(), second.values())))
+    )
 
 
 def _compare_quickly(first: Any, second: Any) -> bool | None:
@@ -234,11 +241,8 @@ def is_unchanged(value: Any, saved: Any) -> bool:
     """
     if value is saved:
         return True
-    cls = type(value)
-    is_container = (cls is dict or cls is list) and cls is type(saved)
-    if is_container and len(value) == len(saved):  # noqa: SIM102
-        if all(map(is_, value, saved)) if cls is list else _has_same_items(value, saved):
-            return True  # the most common case: a flat container
+    if type(value) is not set and _is_shallow_copy(value, saved):
+        return True  # the most common case: a flat container
     try:
         return _is_unchanged(value, saved, {})
     except RecursionError:  # a set of objects that refer to each other
