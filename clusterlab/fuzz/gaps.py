@@ -159,19 +159,19 @@ def _was_idle(trace: Recording) -> bool | None:
     first = next((event for event in faults if event.kind not in ("heal", "restart")), None)
     if first is None:
         return None
-    later = (kind for _, kind, *_ in trace.outline(first.seq) if kind in (*WORK, "start"))
+    later = (kind for _, kind, *_ in trace.iter_outline(first.seq) if kind in (*WORK, "start"))
     if next(later, None) in WORK:
         return False
-    return any(seq < first.seq and kind in WORK for seq, kind, *_ in trace.outline())
+    return any(seq < first.seq and kind in WORK for seq, kind, *_ in trace.iter_outline())
 
 
 def _has_busy_crash(trace: Recording) -> bool:
     """Whether some node went on to send or save something between a crash and the next restart."""
     if len(trace.nodes) == 1:
         return True  # it has no exchange of messages that a crash could miss
-    kills = trace.rare_events({"kill"}, 0)
+    kills = trace.of("kill")
     is_after_crash = False
-    for _, kind, *_ in trace.outline(kills[0].seq) if kills else ():
+    for _, kind, *_ in trace.iter_outline(kills[0].seq) if kills else ():
         if kind in ("kill", "start"):
             is_after_crash = kind == "kill"
         elif is_after_crash and kind in WORK:

@@ -7,7 +7,9 @@ when the entry is scheduled and again when it is processed. The fuzzer follows a
 `outline` and `rare_events`, which read the records without building all events.
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Sequence
+from itertools import starmap
 from typing import Any, Final, TypeAlias
 
 from clusterlab.core.history import Invoked, Returned, event_data
@@ -42,6 +44,9 @@ _ENTRY_KINDS: Final = frozenset(("send", "deliver", "set_timer", "fire"))
 class Recording(Trace):
     """A Trace that builds its events from the raw records that the engine appends to `records`."""
 
+    _grouped: tuple[int, dict[str, list[tuple[int, Any]]]]
+    """The latest result of `_records_by_kind`, after the number of records that it covers."""
+
     def __init__(self, **meta: Any) -> None:
         self.records: list[RawRecord] = []
         """One record per event. Records that have been read are replaced by TraceEvents."""
@@ -60,6 +65,7 @@ class Recording(Trace):
     def events(self, events: list[AnyEvent]) -> None:
         self._events = events
         self.records[:] = events
+        self._grouped = (0, {})
 
     def _build_events(self) -> None:
         """Build events for the records added since the last call."""
@@ -100,44 +106,58 @@ class Recording(Trace):
 
     def outline(self, begin: int = 0) -> list[OutlineItem]:
         """Summarize the events from number `begin` on, except for those that set timers."""
-        items: list[OutlineItem] = []
+        return list(self.iter_outline(begin))
+
+    def iter_outline(self, begin: int = 0) -> Iterator[OutlineItem]:
+        """Like `outline`, for a caller that may stop early."""
         record: Any
         for seq, record in enumerate(self.records[begin:], begin):
             if len(record) == _ENTRY_LENGTH:
                 _, _, host, channel, m, cause, _ = record
                 if channel is None:
                     if cause != seq:
-                        items.append((seq, "fire", host.id, None, m))
+                        yield seq, "fire", host.id, None, m
                 elif cause == seq:
-                    items.append((seq, "send", channel.src, host.id, m))
+                    yield seq, "send", channel.src, host.id, m
                 else:
-                    items.append((seq, "deliver", host.id, channel.src, m))
+                    yield seq, "deliver", host.id, channel.src, m
                 continue
             node, kind, data, _ = record[-4:]
             if kind == "send":
-                items.append((seq, kind, node, data["dst"], data["msg"]))
+                yield seq, kind, node, data["dst"], data["msg"]
             elif kind == "deliver":
-                items.append((seq, kind, node, data["src"], data["msg"]))
+                yield seq, kind, node, data["src"], data["msg"]
             elif kind != "set_timer":
-                items.append((seq, kind, node, None, data["timer"] if kind == "fire" else data))
-        return items
+                yield seq, kind, node, None, data["timer"] if kind == "fire" else data
 
     def rare_events(self, kinds: Container[str], begin: int = 0) -> list[AnyEvent]:
         """Build only the events of some kinds, which must not be sends, deliveries or timers."""
-        events = []
-        record: Any
-        for seq, record in enumerate(self.records[begin:], begin):
-            if len(record) != _ENTRY_LENGTH and record[_KIND] in kinds:
-                at_ms, node, kind, data, cause = record[-5:]
-                data = event_data(data) if isinstance(data, (Invoked, Returned)) else data
-                events.append(_new_tuple(TraceEvent, (seq, at_ms, node, kind, data, cause)))
-        return events
+        records: list[Any] = self.records[begin:]
+        return [
+            _rare_event(seq, record)
+            for seq, record in enumerate(records, begin)
+            if len(record) != _ENTRY_LENGTH and record[_KIND] in kinds
+        ]
 
     def select(self, kinds: frozenset[str]) -> list[AnyEvent]:
         """Return the events of these kinds."""
         if self._events or not kinds.isdisjoint(_ENTRY_KINDS):
             return super().select(kinds)
-        return self.rare_events(kinds)
+        by_kind = self._records_by_kind()
+        found = sorted(pair for kind in kinds for pair in by_kind.get(kind, ()))
+        return list(starmap(_rare_event, found))
+
+    def _records_by_kind(self) -> dict[str, list[tuple[int, Any]]]:
+        """Number and group the records that aren't heap entries, once for a finished run."""
+        count, by_kind = self._grouped
+        if count != len(self.records):
+            count, by_kind = len(self.records), defaultdict(list)
+            record: Any
+            for seq, record in enumerate(self.records):
+                if len(record) != _ENTRY_LENGTH:
+                    by_kind[record[_KIND]].append((seq, record))
+            self._grouped = count, by_kind
+        return by_kind
 
     def deliveries(self) -> list[Delivery]:
         """Return the sender, receiver, message and cause of each delivery."""
@@ -188,6 +208,13 @@ class Recording(Trace):
 
 
 _new_tuple: Callable[..., AnyEvent] = tuple.__new__  # faster than a NamedTuple's own constructor
+
+
+def _rare_event(seq: int, record: Any) -> AnyEvent:
+    """Convert a record that isn't a heap entry."""
+    at_ms, node, kind, data, cause = record[-5:]
+    data = event_data(data) if isinstance(data, (Invoked, Returned)) else data
+    return _new_tuple(TraceEvent, (seq, at_ms, node, kind, data, cause))
 
 
 def _events(

@@ -70,7 +70,7 @@ class Observer:
         """Yield the steps that have happened since the last call."""
         trace, step = self._sim.trace, None
         begin, self._position = self._position, len(trace.records)
-        for seq, kind, node, peer, content in trace.outline(begin):
+        for seq, kind, node, peer, content in trace.iter_outline(begin):
             if kind == "send":
                 if step is not None:
                     name = type(content).__name__
