@@ -150,6 +150,7 @@ class GlobalState(Mapping[NodeId, NodeView]):
 
     __slots__ = (
         "_clocks",
+        "_derived",
         "_get_messages",
         "_having",
         "_views",
@@ -177,6 +178,7 @@ class GlobalState(Mapping[NodeId, NodeView]):
         self._get_messages = get_messages
         self.messages_were_read = False
         self._clocks: Callable[[NodeId], int] | None = None
+        self._derived: Callable[..., Any] | None = None  # see `derived.py`
 
     @property
     def messages(self) -> tuple[Envelope, ...]:

@@ -37,6 +37,13 @@ class StepGhost(Ghost):
         return hash(self.fold)  # the initial value may contain dicts
 
 
+@dataclass(frozen=True, kw_only=True)
+class NoteGhost(Ghost):
+    """A ghost variable that ignores all notes but one, so a checker need not pass it the others."""
+
+    note: str
+
+
 def step_ghosts(properties: Iterable[Property]) -> list[StepGhost]:
     """Return the ghost variables of these properties that need a note for each step."""
     return [prop.ghost for prop in properties if isinstance(prop.ghost, StepGhost)]

@@ -4,15 +4,17 @@ The properties are the same ones that `explore` uses (`check/properties.py`). He
 current state of the simulated servers and clients. A crashed node is represented by its state on
 disk, or by its last state if it never restarts.
 
-Two things keep this fast. First, each node's view is a plain dict that is updated only when a field
-changes. Second, a property is reevaluated only when a field in its `reads` changes, its ghost
+Three things keep this fast. First, each node's view is a plain dict that is updated only when a
+field changes. Second, a property is reevaluated only when a field in its `reads` changes, its ghost
 variable changes, or a node crashes or restarts. A property that inspects messages is evaluated
-after every step, and whenever the world changes between steps.
+after every step, and whenever the world changes between steps. Third, the properties share the
+values that they derive from the same fields (`check/derived.py`).
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any, override
 
+from clusterlab.check.derived import DerivedValues
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView, SortedSet, with_clocks
 from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.model.faults import Faults
@@ -35,6 +37,7 @@ from clusterlab.check.serving import Served, describe_waiting
 from clusterlab.check.step_notes import (
     NOTE_EVENT_KINDS,
     STEP_NOTE,
+    NoteGhost,
     StepNote,
     as_note,
     step_ghosts,
@@ -107,9 +110,16 @@ class _NodeViews:
     """
 
     def __init__(
-        self, host: Host, node: Node, read_names: Collection[str], *, reads_all: bool
+        self,
+        host: Host,
+        node: Node,
+        read_names: Collection[str],
+        derived: DerivedValues,
+        *,
+        reads_all: bool,
     ) -> None:
         self.host = host
+        self._derived = derived
         self.up = host.alive
         self.node = node
         self.copied_objects = 0
@@ -122,7 +132,7 @@ class _NodeViews:
         self.watches_all = reads_all or bool(self.computed)
         self._watched = [name for name in self.fields if self.watches_all or name in read_names]
         values = {name: self._copy(getattr(self.node, name)) for name in self.fields}
-        values |= {name: getattr(self.node, name) for name in self.computed}
+        values |= {name: self._compute(name) for name in self.computed}
         self.before, self.after = PreviousView(self.node, values), CachedView(self.node, values)
         self._pending_changes: dict[str, Any] = {}  # changes that are not yet applied to `before`
         self._views = [self.after]
@@ -135,6 +145,13 @@ class _NodeViews:
         copy = copy_graph(value, copies)
         self.copied_objects += len(copies)
         return copy
+
+    def _compute(self, name: str) -> Any:
+        """Read a computed attribute. A container is copied, because it may be part of a field."""
+        value = getattr(self.node, name)
+        if isinstance(value, (list, dict, set)):
+            return copy_graph(value, {id(self.node): (self.node, self.node)})
+        return value
 
     def view(self, prop: Property) -> CachedView:
         """The view of the node for one property."""
@@ -169,10 +186,11 @@ class _NodeViews:
         self._pending_changes = changed
         if changed:
             for name in self.computed:
-                value = getattr(self.node, name)
+                value = self._compute(name)
                 if not equal(value, old[name]):
                     changed[name] = value
             old.update(changed)
+            self._derived.record_changes(changed)
             for name, value in changed.items():
                 for view_values in self._views_by_field[name]:
                     view_values[name] = value
@@ -187,6 +205,7 @@ class _MonitoredProperty:
         self.state = state
         self.is_active = prop.kind != "eventually"
         self.reads_messages = prop.messages is not None
+        self.only_note = prop.ghost.note if isinstance(prop.ghost, NoteGhost) else None
         self.is_stale = True
         self._excused: Sequence[frozenset[NodeId]] = ()
         self._running = state.up
@@ -288,8 +307,11 @@ class PropertyMonitor(Observer):
         state_properties = [prop for prop in properties if prop.kind != "step"]
         read_names = {name for prop in state_properties for name in prop.reads or ()}
         reads_all = any(prop.kind == "step" or prop.reads is None for prop in properties)
+        self._derived = DerivedValues()
         self._nodes = {
-            name: _NodeViews(host, remains_of(host, faults), read_names, reads_all=reads_all)
+            name: _NodeViews(
+                host, remains_of(host, faults), read_names, self._derived, reads_all=reads_all
+            )
             for name, host in world.hosts.items()
         }
         self._monitored = [
@@ -349,6 +371,7 @@ class PropertyMonitor(Observer):
         views = {name: node_views.view(prop) for name, node_views in self._nodes.items()}
         ghost = None if prop.ghost is None else prop.ghost.initial
         state = GlobalState(views, self._up_nodes(), self._message_reader(prop.messages), ghost)
+        self._derived.share_with(state, prop.reads or ())
         world = self.world
         return with_clocks(state, lambda name: local_time(world.now_ms, world.hosts[name].clock))
 
@@ -563,6 +586,8 @@ class PropertyMonitor(Observer):
 
     def _fold(self, node: NodeId | None, name: str, data: Any) -> None:
         for monitored in self._with_ghosts:
+            if monitored.only_note not in (None, name):
+                continue
             prop, state = monitored.prop, monitored.state
             assert prop.ghost is not None
             after = call_user_code(prop.name, prop.ghost.fold, state.ghost, node, name, data)

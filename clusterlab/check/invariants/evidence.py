@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import GlobalState, NodeView, node_of, read_field
 from clusterlab.check.invariants import multi_paxos
-from clusterlab.check.invariants.raft_logs import LOG_FIELDS, entries, log_of, servers
+from clusterlab.check.invariants.raft_logs import LOG_FIELDS, compare_logs, entries, servers
 from clusterlab.check.preconditions import has_field
 from clusterlab.check.properties import PredicateResult, always, always_step
 from clusterlab.check.step_notes import STEP_NOTE, StepGhost
@@ -28,12 +28,12 @@ def MATCH_INDEX_IS_TRUE(state: GlobalState) -> PredicateResult:
     for leader in servers(state):
         if leader.role != LEADER:
             continue
+        comparison = compare_logs(state)
         for name, match in leader.match_index.items():
             follower = state[name]
             if follower.current_term > leader.current_term:
                 continue  # a later leader may have overwritten the entries
-            log = log_of(follower)
-            if log.offset + len(follower.log) < match or log.lacks_entries(log_of(leader), match):
+            if min(comparison.logs[name].last_on_disk, comparison.reach[name][leader.id]) < match:
                 return (
                     f"{leader.id}, the leader of term {leader.current_term}, counts {name} as "
                     f"having its entries up to index {match}, but {name} doesn't have them on "

@@ -20,17 +20,15 @@ from typing import Any, NamedTuple
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.invariants.raft_logs import (
     LOG_FIELDS,
+    Log,
     commit_index,
+    commit_indexes,
+    compare_logs,
     entries,
-    first_difference,
     format_committed,
     format_log,
     format_missing,
-    lacks_committed,
     last_committed,
-    last_index,
-    last_term,
-    log_of,
     offset,
     servers,
     votes_as_if_log_reached,
@@ -98,25 +96,23 @@ def ELECTION_SAFETY_INV(state: GlobalState) -> PredicateResult:
 
     This holds because only the leader creates entries in its term.
     """
-    all_servers = servers(state)
-    for leader in all_servers:
+    for leader in servers(state):
         if leader.role != LEADER:
             continue
-        term = leader.current_term
-        own = _last_of_term(leader, term)
-        for other in all_servers:
-            if _last_of_term(other, term) > own:
+        term, logs = leader.current_term, compare_logs(state).logs
+        own = _last_of_term(logs[leader.id], term)
+        for other, log in logs.items():
+            if log.last_index > own and (index := _last_of_term(log, term)) > own:
                 return (
-                    f"{other.id} has an entry from term {term} at index "
-                    f"{_last_of_term(other, term)}, but {leader.id}, the leader of that term, "
-                    "doesn't"
+                    f"{other} has an entry from term {term} at index {index}, but {leader.id}, the "
+                    "leader of that term, doesn't"
                 )
     return True
 
 
-def _last_of_term(server: NodeView, term: int) -> int:
-    log = enumerate(entries(server), offset(server) + 1)
-    return max((index for index, entry in log if entry.term == term), default=offset(server))
+def _last_of_term(log: Log, term: int) -> int:
+    latest_first = log.terms[::-1]
+    return log.last_index - latest_first.index(term) if term in latest_first else log.offset
 
 
 HANDLES_RAFT_MESSAGES = NodePrecondition(
@@ -147,19 +143,17 @@ def MESSAGE_TERMS(state: GlobalState) -> PredicateResult:
 def LOG_MATCHING(state: GlobalState) -> PredicateResult:
     """Figure 3: "if two logs contain an entry with the same index and term, then the logs are
     identical in all entries up through the given index"."""
-    logs = [(server, log_of(server)) for server in servers(state)]
-    for (a, first), (b, second) in combinations(logs, 2):
-        last = min(log.offset + len(log.entries) for log in (first, second))
-        for k in range(last, max(first.offset, second.offset), -1):
-            term = first.entries[k - first.offset - 1].term
-            if second.entries[k - second.offset - 1].term == term:
-                if first.first_difference(second, k) is not None:
-                    return (
-                        f"{a.id} and {b.id} both have an entry from term {term} at index {k}, but "
-                        f"their logs up to that index differ: {a.id} has {format_log(a)}, and "
-                        f"{b.id} has {format_log(b)}"
-                    )
-                break  # this comparison covered all lower indexes too
+    comparison = compare_logs(state)
+    for (a, b), conflict in comparison.conflicts.items():
+        first, second = comparison.logs[a], comparison.logs[b]
+        for k in range(min(first.last_index, second.last_index), conflict - 1, -1):
+            term = first.terms[k - first.offset - 1]
+            if second.terms[k - second.offset - 1] == term:
+                return (
+                    f"{a} and {b} both have an entry from term {term} at index {k}, but their logs "
+                    f"up to that index differ: {a} has {format_log(state[a])}, and {b} has "
+                    f"{format_log(state[b])}"
+                )
     return True
 
 
@@ -173,11 +167,13 @@ def LEADER_COMPLETENESS(state: GlobalState) -> PredicateResult:
     for leader in all_servers:
         if leader.role != LEADER:
             continue
+        reach, committed = compare_logs(state).reach[leader.id], commit_indexes(state)
         for other in all_servers:
             # A server's committed entries were committed in its current term or earlier. The leader
             # of that same term must have them too, because it either committed them or had them
             # when it was elected.
-            if other.current_term <= leader.current_term and lacks_committed(leader, other):
+            lacks_committed = reach[other.id] < committed[other.id]
+            if lacks_committed and other.current_term <= leader.current_term:
                 return (
                     f"{other.id} has committed {format_missing(other, leader)}, but {leader.id}, "
                     f"the leader of term {leader.current_term}, doesn't have it"
@@ -192,10 +188,9 @@ def _log_conflicts(
 
     Only indexes up to the lower of `last_compared(a)` and `last_compared(b)` are compared.
     """
-    all_servers = [(server, log_of(server), last_compared(server)) for server in servers(state)]
-    for (a, first, last), (b, second, end) in combinations(all_servers, 2):
-        index = first.first_difference(second, min(last, end))
-        if index is not None:
+    for (first, second), index in compare_logs(state).conflicts.items():
+        a, b = state[first], state[second]
+        if index <= min(last_compared(a), last_compared(b)):
             yield a, b, index
 
 
@@ -226,17 +221,24 @@ def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
 
     If a server has lost entries but still votes as if it had them, it counts as having them.
     """
-    all_servers = [(server, log_of(server)) for server in servers(state)]
-    for server, committed in all_servers:
-        last = commit_index(server)
-        lacking = [
+    comparison = compare_logs(state)
+    quorum = majority(len(comparison.logs))
+    for name, last in commit_indexes(state).items():
+        behind = [
             other
-            for other, log in all_servers
-            if (log.offset + len(other.log) < last or log.lacks_entries(committed, last))
-            and not votes_as_if_log_reached(other, last_committed(server))
+            for other, log in comparison.logs.items()
+            if log.last_on_disk < last or comparison.reach[other][name] < last
+        ]
+        if len(behind) < quorum:
+            continue
+        server = state[name]
+        lacking = [
+            state[other]
+            for other in behind
+            if not votes_as_if_log_reached(state[other], last_committed(server))
         ]
         # If a majority lacks the entries, that majority is a quorum without them.
-        if len(lacking) >= majority(len(all_servers)):
+        if len(lacking) >= quorum:
             return (
                 f"{server.id} has committed {format_missing(server, *lacking)}, but a majority "
                 f"({', '.join(other.id for other in lacking)}) doesn't have it on disk"
@@ -247,8 +249,9 @@ def QUORUM_LOG_INV(state: GlobalState) -> PredicateResult:
 @always("CommittedIsDurable", reads=(*LOG_FIELDS, "commit_index"))
 def COMMITTED_IS_DURABLE(state: GlobalState) -> PredicateResult:
     """A server's commit index never exceeds the length of its on-disk log after a step."""
+    logs = compare_logs(state).logs
     for server in servers(state):
-        last_on_disk = offset(server) + len(server.log)
+        last_on_disk = logs[server.id].last_on_disk
         if server.commit_index > last_on_disk:
             return (
                 f"{server.id} has commit index {server.commit_index}, but its log on disk ends at "
@@ -260,13 +263,13 @@ def COMMITTED_IS_DURABLE(state: GlobalState) -> PredicateResult:
 @always("MoreUpToDateCorrect", reads=(*LOG_FIELDS, "commit_index"))
 def MORE_UP_TO_DATE_CORRECT(state: GlobalState) -> PredicateResult:
     """§5.4.1: if log A is at least as up-to-date as log B, A has all of B's committed entries."""
-    all_servers = [
-        (server, log_of(server), (last_term(server), last_index(server)), commit_index(server))
-        for server in servers(state)
-    ]
-    for a, log, end_a, _ in all_servers:
-        for b, other, end_b, committed in all_servers:
-            if end_a >= end_b and log.lacks_entries(other, committed):
+    comparison, committed = compare_logs(state), commit_indexes(state)
+    for name, reach in comparison.reach.items():
+        for other, last in committed.items():
+            if last <= reach[other]:
+                continue
+            a, b = state[name], state[other]
+            if comparison.end(a) >= comparison.end(b):
                 return (
                     f"{a.id}'s log {format_log(a)} is at least as up-to-date as {b.id}'s, but "
                     f"doesn't contain all of {b.id}'s committed entries {format_committed(b)}"
@@ -284,18 +287,18 @@ def INDICES_IN_ORDER(state: GlobalState) -> PredicateResult:
     Specifically, last_applied <= commit_index <= last index. On a leader, each peer has
     match_index <= last index and next_index > match_index.
     """
+    logs, commits = compare_logs(state).logs, commit_indexes(state)
     for server in servers(state):
-        applied, last = max(server.last_applied, offset(server)), last_index(server)
+        log, committed = logs[server.id], commits[server.id]
+        applied, last = max(server.last_applied, log.offset), log.last_index
         # Skip crashed servers, whose disks may store only one of these indexes.
-        if server.id in state.up and not applied <= commit_index(server) <= last:
+        if server.id in state.up and not applied <= committed <= last:
             return (
                 f"{server.id}'s indexes are out of order: last_applied is {applied}, commit_index "
-                f"is {commit_index(server)}, and the last log index is {last}"
+                f"is {committed}, and the last log index is {last}"
             )
-        terms = [entry.term for entry in entries(server)]
-        if offset(server):
-            terms.insert(0, server.snapshot.last_term)
-        if terms != sorted(terms):
+        precedes_snapshot = log.offset and log.terms and log.terms[0] < server.snapshot.last_term
+        if precedes_snapshot or not log.has_ordered_terms:
             return f"the terms in {server.id}'s log decrease: {format_log(server)}"
         for peer, match in server.match_index.items() if server.role == LEADER else ():
             if match > last or server.next_index[peer] <= match:
@@ -315,8 +318,8 @@ def LEADER_APPEND_ONLY(before: NodeView, after: NodeView) -> PredicateResult:
     entries"."""
     if not hasattr(before, "current_term") or not before.role == after.role == LEADER:
         return True
-    is_no_shorter = last_index(after) >= last_index(before)
-    if is_no_shorter and first_difference(before, after, last_index(before)) is None:
+    old, new = Log(before), Log(after)
+    if new.last_index >= old.last_index and old.first_difference(new, old.last_index) is None:
         return True
     return (
         f"the leader {after.id} deleted or overwrote entries: its log changed from "

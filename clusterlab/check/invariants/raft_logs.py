@@ -8,11 +8,18 @@
 - A server that has detected lost entries on its disk (`lost`) still votes as if it had them.
 """
 
-from typing import Any, NamedTuple
+from functools import cached_property
+from itertools import combinations
+from typing import Any
 
+from clusterlab.check.derived import Derived
 from clusterlab.check.global_state import GlobalState, NodeView, read_field
 from clusterlab.core.display.sentences import name_operation
+from clusterlab.core.node import NodeId
 from clusterlab.core.spec import Buy
+
+LOG_FIELDS = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")
+"""The fields of a server that make up its log."""
 
 
 def servers(state: GlobalState) -> tuple[NodeView, ...]:
@@ -51,11 +58,29 @@ def commit_index(server: NodeView) -> int:
     return max(int(server.commit_index), offset(server))
 
 
-class Log(NamedTuple):
+class Log:
     """A server's entries, and the number of earlier entries that were compacted."""
 
-    offset: int
-    entries: tuple[Any, ...]
+    def __init__(self, server: NodeView) -> None:
+        self.offset = offset(server)
+        self.entries = entries(server)
+        self.last_index = self.offset + len(self.entries)
+        self.last_on_disk = self.offset + len(server.log)
+
+    @cached_property
+    def terms(self) -> list[int]:
+        """The term of each entry."""
+        return [entry.term for entry in self.entries]
+
+    @cached_property
+    def has_ordered_terms(self) -> bool:
+        """Whether the terms of the entries never decrease."""
+        return self.terms == sorted(self.terms)
+
+    def is_same_as(self, other: Log) -> bool:
+        """Whether both were read from the same values of a server's fields."""
+        is_aligned = self.offset == other.offset and self.last_on_disk == other.last_on_disk
+        return is_aligned and self.entries is other.entries
 
     def first_difference(self, other: Log, last: int) -> int | None:
         """The first index up to `last` at which two logs have different entries."""
@@ -69,26 +94,60 @@ class Log(NamedTuple):
         pairs = enumerate(zip(own, others, strict=False), first + 1)
         return next((index for index, (x, y) in pairs if x != y), None)
 
-    def lacks_entries(self, other: Log, last: int) -> bool:
-        """Whether this log is missing any of the other log's entries up to index `last`."""
-        return (
-            self.offset + len(self.entries) < last or self.first_difference(other, last) is not None
-        )
-
-
-def log_of(server: NodeView) -> Log:
-    """The log of a server."""
-    return Log(offset(server), entries(server))
-
 
 def first_difference(a: NodeView, b: NodeView, last: int) -> int | None:
     """The first index up to `last` at which two logs have different entries."""
-    return log_of(a).first_difference(log_of(b), last)
+    return Log(a).first_difference(Log(b), last)
 
 
 def lacks_committed(server: NodeView, other: NodeView) -> bool:
     """Whether `server` is missing any entry that `other` has committed."""
-    return log_of(server).lacks_entries(log_of(other), commit_index(other))
+    last = commit_index(other)
+    return last_index(server) < last or first_difference(server, other, last) is not None
+
+
+class LogComparison:
+    """How the logs of all servers relate to each other. Get it from `compare_logs`.
+
+    A step changes at most one log, so the results for the other pairs come from the `previous` one.
+    """
+
+    def __init__(self, state: GlobalState, previous: LogComparison | None) -> None:
+        self.logs: dict[NodeId, Log] = {}
+        self.conflicts: dict[tuple[NodeId, NodeId], int] = {}
+        """For the pairs of servers that have different entries at some index, the first one."""
+        unchanged = set()
+        for server in servers(state):
+            name, log = server.id, Log(server)
+            if previous and (old := previous.logs[name]).is_same_as(log):
+                log = old
+                unchanged.add(name)
+            self.logs[name] = log
+        for (a, first), (b, second) in combinations(self.logs.items(), 2):
+            if previous and a in unchanged and b in unchanged:
+                index = previous.conflicts.get((a, b))
+            else:
+                index = first.first_difference(second, min(first.last_index, second.last_index))
+            if index is not None:
+                self.conflicts[a, b] = index
+        self.reach = {
+            name: dict.fromkeys(self.logs, log.last_index) for name, log in self.logs.items()
+        }
+        """`a` lacks none of `b`'s entries up to an index if that is at most `reach[a][b]`."""
+        for (a, b), index in self.conflicts.items():
+            self.reach[a][b] = self.reach[b][a] = index - 1
+
+    def end(self, server: NodeView) -> tuple[int, int]:
+        """The term and index at which a log ends. The greater end is more up-to-date (§5.4.1)."""
+        log = self.logs[server.id]
+        return log.terms[-1] if log.entries else last_term(server), log.last_index
+
+
+compare_logs = Derived(LogComparison, reads=LOG_FIELDS)
+commit_indexes = Derived[dict[NodeId, int]](
+    lambda state, _: {server.id: commit_index(server) for server in servers(state)},
+    reads=(*LOG_FIELDS, "commit_index"),
+)
 
 
 def last_committed(server: NodeView) -> tuple[int, int]:
@@ -154,7 +213,3 @@ def format_missing(server: NodeView, *others: NodeView) -> str:
 def _lacks(server: NodeView, index: int, entry: Any) -> bool:
     position = index - offset(server)
     return position > 0 and entry not in entries(server)[position - 1 : position]
-
-
-LOG_FIELDS = ("current_term", "log", "offset", "snapshot", "unsynced", "lost")
-"""The fields of a server that make up its log."""

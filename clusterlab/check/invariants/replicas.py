@@ -18,6 +18,7 @@ from clusterlab.check.replica_notes import (
     STORED_ENTRY,
     has_replica_state,
 )
+from clusterlab.check.step_notes import NoteGhost
 from clusterlab.core.node import Node, NodeId
 from clusterlab.core.values import canonical_key
 from clusterlab.core.values.frozen import is_hashable
@@ -42,7 +43,7 @@ def _agreement_ghost(note: str, split: Callable[[NodeId, Any], tuple[Any, Any]])
             return {**known, key: value}, None
         return record if known[key] == value else (known, (node, data, known[key]))
 
-    return Ghost(({}, None), fold)
+    return NoteGhost(({}, None), fold, note=note)
 
 
 def _in_group(group: Any) -> str:
@@ -58,7 +59,11 @@ def _format_pair(first: Any, second: Any) -> tuple[str, str]:
 _LEADERS = _agreement_ghost(BECAME_LEADER, lambda node, data: (data, node))
 _ENTRIES = _agreement_ghost(STORED_ENTRY, lambda _, data: (data[:-1], data[-1]))
 _COMMITTED = _agreement_ghost(COMMITTED_ENTRY, lambda _, data: (data[:-1], data[-1]))
-_LOST = Ghost(None, lambda lost, node, name, data: (node, data) if name == LOST_ENTRY else lost)
+_LOST = NoteGhost(
+    None,
+    lambda lost, node, name, data: (node, data) if name == LOST_ENTRY else lost,
+    note=LOST_ENTRY,
+)
 
 
 @always("OneLeaderPerEpoch", ghost=_LEADERS, reads=(), preconditions=(HAS_REPLICA_STATE,))
