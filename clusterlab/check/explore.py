@@ -95,6 +95,7 @@ from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.dead_ends import checkable_goals
 from clusterlab.check.search.evaluator import MessagesWereRead, PropertyEvaluator
 from clusterlab.check.search.inboxes import NETWORK_MODELS
+from clusterlab.check.search.longest_run import duration_bound_ms
 from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.node_steps import BoundedClock, StepTable
 from clusterlab.check.search.one_order import OneOrderSearch
@@ -396,24 +397,15 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
     servers, nodes, invoke = _nodes_and_operations(model)
 
     def start_graph(early_timers: bool) -> GoalGraph:
-        rules, budgets = _rules_and_budgets(model, servers, len(nodes))
-        steps = StepTable(
-            nodes,
-            clock=BoundedClock(0, bounds.tick_ms),
-            constraint=call_limit(max(HANDLER_CALLS_MIN, states_max)),
-            is_crash_stop=rules.restarts == "never",
-        )
-        steps.keeps_notes = True
-        if (delay_max_ms := model.faults.delay_max_ms) is None:
-            tables: TransitionTables = CachedTables(steps, rules, budgets, ())
-        else:
-            tables = SynchronousTables(steps, rules, budgets, (), delay_max_ms)
+        limit = call_limit(max(HANDLER_CALLS_MIN, states_max))
+        tables = _tables_without_properties(model, servers, nodes, limit)
+        tables.step_table.keeps_notes = True
         fences = Fences(bounds.constraint, _prune_with_down_max(model, servers))
         has_clients = len(nodes) > len(servers)
         graph = GoalGraph(
             tables, goals, fences, model.faults, early_timers=early_timers, has_clients=has_clients
         )
-        graph.start(_client_requests(steps, invoke))
+        graph.start(_client_requests(tables.step_table, invoke))
         return graph
 
     limits = SearchLimits(states_max, None, bounds.seconds_max)
@@ -421,6 +413,32 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
     report.assumptions = explored_assumptions(bounds, model.faults)
     report.liveness = tuple(prop.name for prop in goals)
     return report
+
+
+def longest_run_ms(model: Model, delay_ms: float) -> float:
+    """Bound the duration of a finite model's runs, if no message takes longer than `delay_ms`."""
+    servers, nodes, invoke = _nodes_and_operations(model)
+    tables = _tables_without_properties(model, servers, nodes, model.bounds.constraint)
+    return duration_bound_ms(tables, _client_requests(tables.step_table, invoke), delay_ms)
+
+
+def _tables_without_properties(
+    model: Model,
+    servers: Sequence[NodeId],
+    nodes: Sequence[Node],
+    constraint: Callable[[NodeView], bool] | None,
+) -> TransitionTables:
+    """Return tables for a search that asks for the successors of each state, and has no clock."""
+    rules, budgets = _rules_and_budgets(model, servers, len(nodes))
+    steps = StepTable(
+        nodes,
+        clock=BoundedClock(0, model.bounds.tick_ms),
+        constraint=constraint,
+        is_crash_stop=rules.restarts == "never",
+    )
+    if (delay_max_ms := model.faults.delay_max_ms) is None:
+        return CachedTables(steps, rules, budgets, ())
+    return SynchronousTables(steps, rules, budgets, (), delay_max_ms)
 
 
 def _loop_bounds(model: Model) -> Bounds:

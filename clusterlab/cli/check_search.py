@@ -2,17 +2,18 @@
 
 import argparse
 import sys
-from collections.abc import Callable
 from copy import copy
 from dataclasses import replace
 from math import inf
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import ProgressReporter
+from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
+from clusterlab.fuzz.complete_search import decisive_search
 from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.gaps import KEPT_DISKS, assumes_kept_disks
 from clusterlab.fuzz.own_lines import following_own_lines
@@ -22,6 +23,10 @@ VARIANTS_SHARE, LABS_SHARE = 0.55, 0.15
 """The shares of a time limit for a target's variants and for the checks of the labs."""
 SEEDS_PER_RUN, SEEDS_MIN = 2, 200
 """By default, plain fuzzing runs this many seeds for each run that the deep search would have."""
+
+
+class _Show(Protocol):
+    def __call__(self, activity: str, /, *, is_news: bool = False) -> None: ...
 
 
 class Searched(NamedTuple):
@@ -38,9 +43,10 @@ def search(options: argparse.Namespace) -> Searched:
     """Search the models, then their variants, and then run the labs' checks, until one fails."""
     reporter = ProgressReporter(True)
 
-    def show(activity: str) -> None:
+    def show(activity: str, *, is_news: bool = False) -> None:
         limit = "" if options.seconds is None else f" of about {options.seconds:.0f}"
-        reporter.update(f"{reporter.seconds:.0f}{limit} s: {activity}, no violation so far")
+        line = f"{reporter.seconds:.0f}{limit} s: {activity}, no violation so far"
+        reporter.update(line, is_news=is_news)
 
     try:
         return _search_all(options, show)
@@ -48,21 +54,25 @@ def search(options: argparse.Namespace) -> Searched:
         reporter.finish()
 
 
-def _search_all(options: argparse.Namespace, show: Callable[[str], None]) -> Searched:
+def _search_all(options: argparse.Namespace, show: _Show) -> Searched:
     selection = options.what, options.like, options.nodes
     models = targets.find_models(*selection, variants=options.variants)
     variants = () if options.variants else targets.find_variants(*selection)
     cls = None if options.variants else targets.user_class(options.what)
     has_lab = cls is not None and is_deep(options) and bool(exercises_about(cls))
+    report = None
     if options.seconds is None and options.runs is None and options.seeds is None:
         options, runs = copy(options), default_runs(models, variants)
         if is_deep(options):
             options.runs = runs
+            if not variants:
+                report = decisive_search(models, runs, first_seed=options.first_seed)
         else:
             options.seeds = max(SEEDS_MIN, SEEDS_PER_RUN * runs)
     variants_share = VARIANTS_SHARE if variants else 0.0
     labs_share = LABS_SHARE if has_lab else 0.0
-    report = _search(options, models, 1 - variants_share - labs_share, show)
+    if report is None:
+        report = _search(options, models, 1 - variants_share - labs_share, show)
     if variants and not _is_over(report):
         more = _search(options, variants, variants_share, show, is_first=False)
         if more.violation is not None:
@@ -104,7 +114,7 @@ def _search(
     options: argparse.Namespace,
     models: tuple[Model, ...],
     share: float,
-    show: Callable[[str], None],
+    show: _Show,
     *,
     is_first: bool = True,
 ) -> FuzzReport:
@@ -112,6 +122,10 @@ def _search(
     seconds = None if options.seconds is None else options.seconds * share
 
     def show_runs(progress: Progress) -> None:
+        if progress.activity:
+            runs = pluralize(progress.seeds, "run", commas=True)
+            show(f"{progress.activity} after {runs}", is_news=True)
+            return
         count = f", run {progress.seeds:,} of {progress.seeds_max:,}" if progress.seeds_max else ""
         show(f"{'injecting faults' if is_first else 'trying variants'}{count}")
 

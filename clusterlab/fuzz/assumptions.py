@@ -18,6 +18,7 @@ from clusterlab.core.faults import Link
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.combined_search import deep_search
+from clusterlab.fuzz.complete_search import decisive_search
 from clusterlab.fuzz.early_faults import run_with_early_faults
 from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.loop_search import may_loop
@@ -33,7 +34,9 @@ from clusterlab.fuzz.shrinker.pipeline import (
 )
 from clusterlab.replay.replicas import table
 
-AnswerName: TypeAlias = Literal["needed", "not in this search", "can't tell", "no property"]
+AnswerName: TypeAlias = Literal[
+    "needed", "not needed", "not in this search", "can't tell", "no property"
+]
 FailingRun: TypeAlias = Report | Counterexample | ShrunkSchedule
 
 HEADINGS = ("Assumption", "Without it", "Needed for safety?", "Needed for progress?")
@@ -80,6 +83,11 @@ class AssumptionsReport(Result):
     counterexample: FailingRun | None = None
     """The failing run, if the model fails even as declared."""
     interrupted: bool = False
+    runs: int = field(default=0, repr=False, kw_only=True)
+    """The size of each search that the model checker didn't decide.
+
+    :meta private:
+    """
 
     @builtins.property
     def ok(self) -> bool:
@@ -130,8 +138,13 @@ class AssumptionsReport(Result):
         """Return what a reader must know to interpret the table."""
         answers = [(row, answer) for row in self.rows for answer in row.answers().values()]
         verdicts, notes = {answer.verdict for _, answer in answers}, []
+        if "not needed" in verdicts:
+            notes.append(
+                '"Not needed" means that the model checker tried every run of this cluster. A '
+                "larger cluster or another workload might still need the assumption."
+            )
         if "not in this search" in verdicts:
-            runs = pluralize(self.declared.seeds, "run", commas=True)
+            runs = pluralize(self.runs, "run", commas=True)
             notes.append(
                 f'"Not in this search" is no proof: a search that started with {runs} found no '
                 "violation, but a longer one or a larger cluster might."
@@ -176,10 +189,13 @@ def search_assumptions(
     models: Sequence[Model], runs: int | None, *, first_seed: int = 0, workers: int = 1
 ) -> AssumptionsReport:
     """Run the deep search on some models, and again without each of their assumptions."""
-    runs = default_runs(models) if runs is None else runs
-    searcher = _Searcher(runs, first_seed=first_seed, workers=workers)
+    may_end_early, runs = runs is None, default_runs(models) if runs is None else runs
+    searcher = _Searcher(runs, first_seed=first_seed, workers=workers, may_end_early=may_end_early)
     try:
-        report = AssumptionsReport(searcher.search(models, check_determinism=True))
+        declared = searcher.decide(models)
+        if declared is None:
+            declared = searcher.search(models, check_determinism=True)
+        report = AssumptionsReport(declared, runs=runs)
         try:
             if report.declared.ok:
                 report.rows.extend(searcher.rows(models))
@@ -197,14 +213,23 @@ def search_assumptions(
 class _Searcher:
     """Runs searches of the same size, and shows their progress."""
 
-    def __init__(self, runs: int, *, first_seed: int, workers: int) -> None:
+    def __init__(self, runs: int, *, first_seed: int, workers: int, may_end_early: bool) -> None:
         self._runs, self._first_seed, self._workers = runs, first_seed, workers
+        self._may_end_early = may_end_early
         self._stage = "As declared"
         self.reporter = ProgressReporter(True)
 
+    def decide(self, models: Sequence[Model]) -> FuzzReport | None:
+        """Return the report of a short search, if that makes `search` unnecessary."""
+        if not self._may_end_early:
+            return None
+        self._show("model checking")
+        return decisive_search(models, self._runs, first_seed=self._first_seed)
+
     def search(self, models: Sequence[Model], *, check_determinism: bool = False) -> FuzzReport:
         def show(progress: Progress) -> None:
-            self._show(f"run {progress.seeds:,} of {progress.seeds_max:,}")
+            count = f"run {progress.seeds:,} of {progress.seeds_max:,}"
+            self._show(progress.activity or count, is_news=bool(progress.activity))
 
         self._show("searching")
         return deep_search(
@@ -269,6 +294,11 @@ class _Searcher:
             own = [step._replace(model=_only(kind, step.model)) for step in steps]
             if kind == "progress" and not (own := [step for step in own if step.model.properties]):
                 return Answer("no property")
+            if (decided := self.decide([step.model for step in own])) is not None:
+                if decided.interrupted:
+                    raise KeyboardInterrupt
+                if decided.ok or _kind_of(decided.property, decided.fuzzed) == kind:
+                    return self._answer(decided, kind)
             if (run := self._break_links(own, kind)) is not None:
                 return _needed(run)
             report = search_all()
@@ -308,11 +338,12 @@ class _Searcher:
         elif kind == "safety" and not report.safety.has_property:
             return Answer("no property")
         else:
-            return Answer("not in this search")
+            return Answer("not needed" if report.is_complete else "not in this search")
         return Answer("can't tell", reason)
 
-    def _show(self, activity: str) -> None:
-        self.reporter.update(f"{self.reporter.seconds:.0f} s. {self._stage}: {activity}")
+    def _show(self, activity: str, *, is_news: bool = False) -> None:
+        line = f"{self.reporter.seconds:.0f} s. {self._stage}: {activity}"
+        self.reporter.update(line, is_news=is_news)
 
 
 def _matching_chains(models: Sequence[Model]) -> list[list[Chain]]:

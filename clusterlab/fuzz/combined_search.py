@@ -28,9 +28,9 @@ from clusterlab.fuzz.guided.search import (
 from clusterlab.fuzz.loop_search import may_loop, search_loops
 from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
 from clusterlab.fuzz.own_lines import following_own_lines
-from clusterlab.fuzz.parallel import TASKS_PER_WORKER
+from clusterlab.fuzz.parallel import TASKS_PER_WORKER, RunAll, local_workers
 from clusterlab.fuzz.programs import runs_programs
-from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder
+from clusterlab.fuzz.report import FuzzReport, Progress, ProgressHook, ReportBuilder
 from clusterlab.fuzz.run import SeedResult, SeedRun
 
 DEFAULT_RUNS = 200
@@ -129,7 +129,32 @@ def deep_search(
     _check_limits(runs, seconds)
     model_check = model_check and not any(map(runs_programs, given))
     runs = DEFAULT_RUNS if runs is None and seconds is None else runs
-    shares = _further_shares(given)
+    with local_workers(given, min(workers, WORKERS_MAX)) as run_all:
+        return _search(
+            given,
+            runs,
+            seconds,
+            first_seed=first_seed,
+            model_check=model_check,
+            run_all=run_all,
+            progress=progress,
+            check_determinism=check_determinism,
+        )
+
+
+def _search(
+    given: Sequence[Model],
+    runs: int | None,
+    seconds: float | None,
+    *,
+    first_seed: int,
+    model_check: bool,
+    run_all: RunAll,
+    progress: ProgressHook,
+    check_determinism: bool,
+) -> FuzzReport:
+    """Run the phases in turn, until one of them finds a violation."""
+    shares, start_s = _further_shares(given), time.perf_counter()
     total = runs and shares.total_runs(runs)
     fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
     fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares))
@@ -140,7 +165,7 @@ def deep_search(
         seeds.record_result(result)
         rare.record(result)
 
-    run = partial(run_seeds, given, until_violation=True, workers=min(workers, WORKERS_MAX))
+    run = partial(run_seeds, given, until_violation=True, run_all=run_all)
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
     passed: list[SeedResult] = []
 
@@ -165,6 +190,15 @@ def deep_search(
         report.interrupted, report.not_covered = more.interrupted, builder.not_covered(passed)
         return results
 
+    def announce(activity: str) -> None:
+        if callable(progress):
+            done = report.seeds + len(passed)
+            progress(Progress(done, total, 0, time.perf_counter() - start_s, activity=activity))
+
+    def check() -> tuple[str, ...]:
+        announce("model checking")
+        return _check_models(report, given, rare)
+
     if not _is_over(report):
         situations = run_more(situation_seeds, shares.situations)
         report.situation_runs = len(situations)
@@ -175,7 +209,7 @@ def deep_search(
     if shares.majorities and not _is_over(report):
         report.majority_runs = len(run_more(majority_seeds, shares.majorities, divisor=4))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
-    unexplored = _check_models(report, given, rare) if checks_first and not _is_over(report) else ()
+    unexplored = check() if checks_first and not _is_over(report) else ()
     if shares.broadcasts and not _is_over(report):
         report.broadcast_runs = len(run_more(broadcast_seeds, shares.broadcasts))
     if shares.restarts and not _is_over(report):
@@ -183,8 +217,10 @@ def deep_search(
     if shares.crashes and not _is_over(report):
         report.crash_runs = len(run_more(crash_seeds, shares.crashes))
     if model_check and not checks_first and not _is_over(report):
-        unexplored = _check_models(report, given, rare)
+        unexplored = check()
     if not _is_over(report):
+        if shares.loops:
+            announce("looking for endless runs")
         loops_s = (seconds or 0.0) * shares.loops
         report = _with_loop_search(report, builder, runs, loops_s, first_seed)
     report.not_covered += unexplored if report.violation is None else ()

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
+from functools import cache
 from random import Random
 
 from clusterlab.check.model.faults import Faults
@@ -114,7 +115,8 @@ def plan_faults(
         schedule += draw_lost_disks(random, victims, until_ms=until_ms)
         # A server that has lost its disk can't recognize a duplicate request, so send none.
         schedule = [(at_ms, _without_duplicates(fault)) for at_ms, fault in schedule]
-    schedule = [(at_ms, fitted_to_links(fault, faults)) for at_ms, fault in schedule]
+    fitted = cache(lambda fault: fitted_to_links(fault, faults))  # each `Heal` repeats the links
+    schedule = [(at_ms, fitted(fault)) for at_ms, fault in schedule]
     if lost_disks or not allows(*DELAY_FAULTS):
         swarm = replace(swarm, delay_interval_ms=0.0)
     if faults.crashable is not None:
@@ -126,7 +128,8 @@ def plan_faults(
     may_isolate = allows(*LEADER_FAULTS) and faults.failures != "crash-stop"
     if len(servers) > 2 and may_isolate and not (lost_disks or swarm.delay_interval_ms):
         swarm = replace(swarm, isolates_leaders=Random(f"mutinies {seed}").random() < 0.7)
-    schedule = [(at_ms, fault) for at_ms, fault in schedule if allows(type(fault))]
+    allowed = set(filter(allows, {type(fault) for _, fault in schedule}))
+    schedule = [(at_ms, fault) for at_ms, fault in schedule if type(fault) in allowed]
     return swarm, sorted(schedule, key=lambda entry: entry[0])
 
 

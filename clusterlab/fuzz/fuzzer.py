@@ -24,6 +24,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
+from functools import partial
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.determinism import check_determinism
@@ -37,7 +38,7 @@ from clusterlab.core.network import Network
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.spec import Spec
 from clusterlab.fuzz.nemesis import fault_name
-from clusterlab.fuzz.parallel import model_for_seed, run_in_process, run_in_workers, run_on_ray
+from clusterlab.fuzz.parallel import RunAll, local_workers, model_for_seed, run_on_ray
 from clusterlab.fuzz.programs import repeatability_problems, runs_programs
 from clusterlab.fuzz.report import FuzzReport, ProgressHook, ReportBuilder, pairs_of
 from clusterlab.fuzz.run import SeedResult, SeedRun, runner_for
@@ -170,19 +171,20 @@ def fuzz_model(
     builder = ReportBuilder(
         len(chosen_seeds) if isinstance(chosen_seeds, list) else None, seconds, given, progress
     )
-    return run_seeds(
-        given,
-        chosen_seeds,
-        builder,
-        record_result=coverage_seeds.record_result
-        if coverage_seeds is not None
-        else lambda _: None,
-        until_violation=until_violation,
-        workers=workers,
-        address=address,
-        on_progress=on_progress,
-        check_determinism=check_determinism,
-    )
+    with local_workers(given, workers) as run_all:
+        return run_seeds(
+            given,
+            chosen_seeds,
+            builder,
+            record_result=coverage_seeds.record_result
+            if coverage_seeds is not None
+            else lambda _: None,
+            until_violation=until_violation,
+            run_all=run_all
+            if address is None
+            else partial(run_on_ray, given, address=address, on_progress=on_progress),
+            check_determinism=check_determinism,
+        )
 
 
 @skipping_breakpoints()
@@ -193,26 +195,16 @@ def run_seeds(
     *,
     record_result: Callable[[SeedResult], None],
     until_violation: bool,
-    workers: int,
-    address: str | None = None,
-    on_progress: Callable[[str], None] = lambda _: None,
+    run_all: RunAll,
     check_determinism: bool = True,
 ) -> FuzzReport:
     """Run the seeds, call `record_result` for each, and build the report. See `fuzz_model`."""
-    if workers < 1:
-        raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
     for model in models:
         if model.spec is None:
             require_any_applicable(model.properties, runner_for(model).nodes(0))
     start_s, last_seed = time.perf_counter(), None
-    if address is not None:
-        results = run_on_ray(models, chosen_seeds, address, on_progress)
-    elif workers > 1:
-        results = run_in_workers(models, chosen_seeds, workers)
-    else:
-        results = run_in_process(models, chosen_seeds)
     try:
-        with closing(results):
+        with closing(run_all(chosen_seeds)) as results:
             for result in results:
                 builder.add(result)
                 last_seed = result.seed

@@ -262,6 +262,12 @@ def describe_gaps(runs_by_model: Sequence[Sequence[RunCoverage]]) -> Iterator[st
         )
 
 
+def describe_idle_checks(runs: Sequence[RunCoverage]) -> Iterator[str]:
+    """Describe only the gaps that no further fault would close. See `describe_gaps`."""
+    yield from _describe_untested(runs)
+    yield from _describe_failures(runs)
+
+
 def assumes_kept_disks(models: Sequence[Model]) -> bool:
     """Whether servers with durable fields restart, but none of the models lets one lose them."""
     restarting = [model for model in models if model.faults.allows(Kill, Restart)]

@@ -140,7 +140,7 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
         lines.append(f"{title}: {_outcome(report)}{remark}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
-        evidence += _as_one_model(report)
+        evidence += as_one_model(report)
         if bounds.crashes and bounds in all_bounds:
             is_finished = report.verdict == "holds"
         states_max -= min(report.states, share)
@@ -176,7 +176,7 @@ def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
             lines.append(f"fair loops: skipped, because {report.explanation}")
             break
         lines.append(f"{title}: {_loop_outcome(report)}")
-        evidence += _as_one_model(report)
+        evidence += as_one_model(report)
         gaps |= dict.fromkeys(report.undecided)
         states_max -= min(report.states, share)
     return ModelChecks(tuple(lines), None, tuple(gaps), tuple(evidence))
@@ -214,7 +214,7 @@ def _loop_outcome(report: Report) -> str:
     return f"{found} in {pluralize(report.states, 'state', commas=True)}{remark}"
 
 
-def _as_one_model(report: Report) -> tuple[Evidence, ...]:
+def as_one_model(report: Report) -> tuple[Evidence, ...]:
     """Count a search as one bounded model, since the states of different searches overlap."""
     return tuple(each._replace(number=1, unit="bounded model") for each in report.evidence)
 
@@ -263,7 +263,7 @@ def _check_more_crashes(
         lines.append(f"{title}: {_outcome(report)}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
-        evidence += _as_one_model(report)
+        evidence += as_one_model(report)
         if report.verdict != "holds":
             return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds), evidence)
         states_max -= report.states

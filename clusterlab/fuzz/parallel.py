@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 from itertools import islice
 from multiprocessing import get_context, parent_process
 from typing import Any
@@ -37,6 +37,9 @@ WINDOWS_WORKERS_MAX = 61
 """The limit of `ProcessPoolExecutor` on Windows."""
 POLL_S = 0.1
 """On Windows, Ctrl-C takes effect only between two waits."""
+
+type RunAll = Callable[[Iterable[int]], Generator[SeedResult]]
+"""A function that runs some seeds, and yields their results in order."""
 
 
 def run_in_process(models: Sequence[Model], seeds: Iterable[int]) -> Generator[SeedResult]:
@@ -132,20 +135,46 @@ def _run_in_worker(seed: int, traces_own: bool) -> list[SeedResult]:
     return _run_batch(_work[0], _work[1], [seed], traces_own=traces_own)
 
 
-def run_in_workers(
-    models: Sequence[Model], seeds: Iterable[int], workers: int
-) -> Generator[SeedResult]:
-    """Run the seeds in worker processes, which exit when this generator is closed."""
+@contextlib.contextmanager
+def local_workers(models: Sequence[Model], workers: int) -> Iterator[RunAll]:
+    """Yield a function that runs seeds. All its calls share the processes, which start slowly.
+
+    A single worker is this process. Others start with the first seeds, and exit with the block.
+    """
+    if workers < 1:
+        raise ScenarioError(f"workers={workers} is not valid. Use at least 1 worker.")
+    if workers == 1:
+        yield partial(run_in_process, models)
+        return
+    workers = min(workers, WINDOWS_WORKERS_MAX) if windows.ON_WINDOWS else workers
+    with contextlib.ExitStack() as stack:
+        pool = cache(lambda: stack.enter_context(_pool(models, workers)))
+        yield lambda seeds: _run_in_pool(pool(), seeds, workers)
+
+
+@contextlib.contextmanager
+def _pool(models: Sequence[Model], workers: int) -> Iterator[ProcessPoolExecutor]:
     from clusterlab._runtime.context import Context, dumps_for_tasks  # noqa: PLC0415 - see `_load`
 
-    serialized, remaining = serialize(models), iter(seeds)
+    serialized = serialize(models)
     context = dumps_for_tasks(Context.capture(tuple(models)))
     spawn = get_context("spawn")  # a fork would copy Ray's threads
     # Use shared memory, because the pool hangs if one of its pipes is full when a worker exits.
     work = tuple(spawn.RawArray("c", len(data)) for data in (context, serialized))
     work[0].raw, work[1].raw = context, serialized
-    workers = min(workers, WINDOWS_WORKERS_MAX) if windows.ON_WINDOWS else workers
     pool = ProcessPoolExecutor(workers, spawn, _set_up_worker, work)
+    try:
+        yield pool
+    finally:
+        for process in list((pool._processes or {}).values()):
+            process.terminate()  # `shutdown` would wait for a handler that never ends
+        pool.shutdown(cancel_futures=True)
+
+
+def _run_in_pool(
+    pool: ProcessPoolExecutor, seeds: Iterable[int], workers: int
+) -> Generator[SeedResult]:
+    remaining = iter(seeds)
     try:
         with _ignoring_ctrl_c():  # the first seeds start the processes
             pending = deque(
@@ -169,10 +198,6 @@ def run_in_workers(
         ) from error
     except Exception as error:
         raise ScenarioError(f"A worker process failed: {type(error).__name__}: {error}.") from error
-    finally:
-        for process in list((pool._processes or {}).values()):
-            process.terminate()  # `shutdown` would wait for a handler that never ends
-        pool.shutdown(cancel_futures=True)
 
 
 def _set_up_worker(*work: Any) -> None:

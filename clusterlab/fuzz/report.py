@@ -65,6 +65,8 @@ class Progress(NamedTuple):
     """The number of seeds that have violated a property."""
     seconds: float
     seconds_max: float = 0.0
+    activity: str = ""
+    """What a deep search starts to do now, if that isn't running seeds."""
 
     def __str__(self) -> str:
         failures = f"{self.violations:,} failed" if self.violations else "none failed"
@@ -163,6 +165,11 @@ class FuzzReport(Result):
 
     :meta private:
     """
+    is_complete: bool = field(default=False, repr=False, kw_only=True)
+    """Whether the model checker has tried every run that the models' faults allow.
+
+    :meta private:
+    """
     _was_idle: bool = field(default=False, repr=False, kw_only=True)
     _variant_runs: int = field(default=0, repr=False, kw_only=True)
     _has_safety_property: bool = field(default=True, repr=False, kw_only=True)
@@ -170,7 +177,7 @@ class FuzzReport(Result):
     @builtins.property
     def _missed_the_work(self) -> bool:
         """Whether every fault hit an idle cluster. A crash inside a step never does."""
-        return self._was_idle and not self.crash_runs
+        return self._was_idle and not (self.crash_runs or self.is_complete)
 
     @builtins.property  # the `property` attribute below shadows the built-in
     def ok(self) -> bool:
@@ -609,10 +616,10 @@ def in_brief(report: FuzzReport) -> str:
             "delete it or end it with `# pragma: no cover`."
         )
     gaps = [f"Not covered: {KEPT_DISKS}."] if KEPT_DISKS in report.not_covered else []
-    advice = (
-        f"Every line of your methods ran. To search twice as long, pass --runs {2 * report.seeds}. "
-        "Pass --pairs for the statistics."
-    )
+    further = f"To search twice as long, pass --runs {2 * report.seeds}."
+    if report.is_complete:
+        further = "The model checker tried every run."
+    advice = f"Every line of your methods ran. {further} Pass --pairs for the statistics."
     return "\n".join([verdict_of(report), *gaps, advice])
 
 

@@ -350,7 +350,9 @@ def _elections(trace: Trace) -> int:
 
 
 class _Run:
-    def __init__(self, runner: SeedRunner, seed: int, schedule: Schedule | None) -> None:
+    def __init__(
+        self, runner: SeedRunner, seed: int, schedule: Schedule | None, *, is_planned: bool = False
+    ) -> None:
         self.runner = runner
         self.model = runner.model
         self.faults = runner.model.faults
@@ -358,7 +360,8 @@ class _Run:
         self.root_seed = root_of(seed)
         self.guided: GuidedRun | None = None
         self.schedule = schedule
-        self.is_schedule_given = schedule is not None
+        self.is_schedule_given = schedule is not None and not is_planned
+        """Whether the faults need validating, because the fuzzer didn't plan them itself."""
         self.injector: DelayedMessages | LeaderIsolation | None = None
         self.injected: Schedule = []
         """The faults injected so far, as a schedule that reproduces them."""
@@ -415,7 +418,7 @@ class _Run:
             schedule = self._step_crashes(self.world) if in_steps else []
             start_ms = random.uniform(0, random.choice(work_ms))
             schedule = schedule or moved_to(self.schedule or [], start_ms)
-            late = _Run(self.runner, self.seed, schedule).run()
+            late = _Run(self.runner, self.seed, schedule, is_planned=True).run()
         return replace(late, run_coverage=late.run_coverage._replace(was_idle=False))
 
     def _create_world(self) -> World:
@@ -474,7 +477,7 @@ class _Run:
 
     def _rehearse(self, schedule: Schedule, share: float = REHEARSED_SHARE) -> Trace:
         """Return the trace of this seed's fault phase with a schedule, checking no properties."""
-        run = _Run(self.runner, self.seed, schedule)
+        run = _Run(self.runner, self.seed, schedule, is_planned=True)
         world = run._create_world()
         assert run.monitor is not None
         run.monitor.detach()

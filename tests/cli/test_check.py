@@ -82,6 +82,7 @@ def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
 def test_the_default_check_does_the_same_work_however_fast_time_passes(command, monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MAX", 4)
     monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MIN", 1)
+    monkeypatch.setattr("clusterlab.fuzz.complete_search.STATES_MAX", 1)
     hours = count(step=3_600)
     monkeypatch.setattr("clusterlab.fuzz.guided.search.time", Mock(monotonic=lambda: next(hours)))
     output = command("check", "tests.fuzz.test_step_crashes:RELAYED", "--pairs", *ALONE)

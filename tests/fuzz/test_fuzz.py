@@ -122,10 +122,11 @@ def test_parallel_workers_give_the_same_report_as_one_process():
 
 PARENT_THAT_EXITS = """
 import itertools, os, signal
-from clusterlab.fuzz.parallel import run_in_workers
+from clusterlab.fuzz.parallel import local_workers
 from clusterlab.fuzz.targets import TARGETS
-for _ in run_in_workers(TARGETS["bully"].models(), itertools.count(), 2):
-    os.kill(os.getpid(), signal.SIGKILL)
+with local_workers(TARGETS["bully"].models(), 2) as run_all:
+    for _ in run_all(itertools.count()):
+        os.kill(os.getpid(), signal.SIGKILL)
 """
 
 

@@ -30,7 +30,7 @@ from clusterlab.check.verdict import Evidence
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.errors import LimitReached
 from clusterlab.core.node import Node
-from clusterlab.core.trace import Trace
+from clusterlab.core.trace import Trace, no_garbage_collection
 
 CHUNK_SIZE = 256
 """The number of states to expand between checks of the time."""
@@ -55,6 +55,7 @@ class LoopSearch(NamedTuple):
     limits: SearchLimits
     progress: ProgressReporter
 
+    @no_garbage_collection()  # a collection would scan the whole graph, and find nothing
     def run(self) -> Report:
         """Return a violation, or a report whose `not_covered` says which loops are still possible.
 

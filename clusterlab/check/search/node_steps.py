@@ -7,6 +7,7 @@ this reduces the number of handler calls about a thousandfold.
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
+from math import inf
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import Envelope, NodeView, RecordingView
@@ -14,6 +15,7 @@ from clusterlab.check.properties import Property, call_user_code, format_changes
 from clusterlab.check.replica_notes import has_replica_state, notes_between, snapshot_replica
 from clusterlab.check.search.moves import Move
 from clusterlab.check.step_notes import STEP_NOTE, StepNote, step_ghosts, watched_fields
+from clusterlab.core.delays import Delay, Distribution
 from clusterlab.core.errors import HandlerRaised, NodeError, ScenarioError, unknown_receiver
 from clusterlab.core.history import RETURNING_NOTE, Invoke, Invoked, Returned
 from clusterlab.core.node import (
@@ -204,10 +206,17 @@ class StepTable:
 
     def notes(self) -> Iterator[NodeNote]:
         """Yield the notes of every computed step. Notes are kept only if a property uses them."""
+        return (note for outcome in self._outcomes() for note in outcome.notes)
+
+    def longest_timer_ms(self) -> float:
+        """Return the longest delay with which a computed step sets a timer."""
+        delays = (effect.after_ms for outcome in self._outcomes() for effect in outcome.timers_set)
+        return max(map(_longest_ms, delays), default=0)
+
+    def _outcomes(self) -> Iterator[StepOutcome]:
         for cached in self._steps:
             for outcomes in cached.values():
-                for outcome in outcomes:
-                    yield from outcome.notes
+                yield from outcomes
 
     # --- steps ---
 
@@ -417,6 +426,12 @@ class StepTable:
                 f"`constraint` returned {result!r} for {node}, but it must return True or False."
             )
         return result
+
+
+def _longest_ms(delay: Delay) -> float:
+    if isinstance(delay, Distribution):
+        return inf
+    return delay[1] if isinstance(delay, tuple) else delay
 
 
 def _crashed_state(node: Node, before: LocalState) -> LocalState:

@@ -77,10 +77,13 @@ class ProgressReporter:
         """The time since the search began."""
         return time.perf_counter() - self._started_s
 
-    def update(self, progress: object) -> None:
-        """Report progress if enough time has passed since the last report."""
-        now = time.perf_counter()
-        if self._hook and now - self._reported_s >= self._interval_s:
+    def update(self, progress: object, *, is_news: bool = False) -> None:
+        """Report progress if enough time has passed since the last report.
+
+        News, such as the start of a long phase, waits only for the first interval to end.
+        """
+        now, since_s = time.perf_counter(), self._started_s if is_news else self._reported_s
+        if self._hook and now - since_s >= self._interval_s:
             self._reported_s = now
             self._hook(progress)
 

@@ -182,7 +182,10 @@ class TransitionTables:
         state = self.pack(fields)
         for i in range(self.node_count):
             for move, delta, field_deltas in self.enabled_moves(i, fields[i], fields[-1]):
-                yield move, state + delta + sum(table[fields[j]] for j, table in field_deltas)
+                new = state + delta
+                for j, table in field_deltas:
+                    new += table[fields[j]]
+                yield move, new
         for move, delta in self.crash_losses(fields):
             yield move, state + delta
 
