@@ -28,6 +28,7 @@ PARTS = {
     "state": "large_state",
     "search": "search",
     "fuzz": "fuzzing",
+    "check": "small_checks",
     "histories": "histories",
     "isolation": "isolation",
     "memory": "memory",
