@@ -28,7 +28,7 @@ from clusterlab.fuzz.guided.search import (
 from clusterlab.fuzz.loop_search import may_loop, search_loops
 from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
 from clusterlab.fuzz.own_lines import following_own_lines
-from clusterlab.fuzz.parallel import TASKS_PER_WORKER, RunAll, local_workers
+from clusterlab.fuzz.parallel import TASKS_PER_WORKER, local_workers
 from clusterlab.fuzz.programs import runs_programs
 from clusterlab.fuzz.report import FuzzReport, Progress, ProgressHook, ReportBuilder
 from clusterlab.fuzz.run import SeedResult, SeedRun
@@ -133,10 +133,10 @@ def deep_search(
         return _search(
             given,
             runs,
-            seconds,
+            seconds or 0.0,
             first_seed=first_seed,
             model_check=model_check,
-            run_all=run_all,
+            run=partial(run_seeds, given, until_violation=True, run_all=run_all),
             progress=progress,
             check_determinism=check_determinism,
         )
@@ -145,19 +145,18 @@ def deep_search(
 def _search(
     given: Sequence[Model],
     runs: int | None,
-    seconds: float | None,
+    seconds: float,
     *,
     first_seed: int,
     model_check: bool,
-    run_all: RunAll,
+    run: Callable[..., FuzzReport],
     progress: ProgressHook,
     check_determinism: bool,
 ) -> FuzzReport:
     """Run the phases in turn, until one of them finds a violation."""
     shares, start_s = _further_shares(given), time.perf_counter()
     total = runs and shares.total_runs(runs)
-    fuzzing_share = FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1
-    fuzzing_s = (seconds or 0.0) * (fuzzing_share - sum(shares))
+    fuzzing_s = seconds * ((FUZZING_SHARE + SITUATIONS_SHARE if model_check else 1) - sum(shares))
     seeds, rare = GuidedSeeds(given, runs, fuzzing_s, first_seed), RareStates()
     builder = ReportBuilder(runs, fuzzing_s, given, _counting_all(progress, 0, total))
 
@@ -165,7 +164,6 @@ def _search(
         seeds.record_result(result)
         rare.record(result)
 
-    run = partial(run_seeds, given, until_violation=True, run_all=run_all)
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
     passed: list[SeedResult] = []
 
@@ -173,7 +171,7 @@ def _search(
         """Run `runs // divisor` seeds of another kind. Return their results if they all pass."""
         nonlocal report
         results: list[SeedResult] = []
-        count, limit_s = runs and runs // divisor, (seconds or 0.0) * share
+        count, limit_s = runs and runs // divisor, seconds * share
         done = report.seeds + len(passed)
         more = run(
             choose_seeds(given, count, limit_s, first_seed),
@@ -192,13 +190,10 @@ def _search(
 
     def announce(activity: str) -> None:
         if callable(progress):
-            done = report.seeds + len(passed)
-            progress(Progress(done, total, 0, time.perf_counter() - start_s, activity=activity))
+            done, spent_s = report.seeds + len(passed), time.perf_counter() - start_s
+            progress(Progress(done, total, 0, spent_s, activity=activity))
 
-    def check() -> tuple[str, ...]:
-        announce("model checking")
-        return _check_models(report, given, rare)
-
+    check = partial(_check_models, models=given, rare=rare, announce=announce)
     if not _is_over(report):
         situations = run_more(situation_seeds, shares.situations)
         report.situation_runs = len(situations)
@@ -209,7 +204,7 @@ def _search(
     if shares.majorities and not _is_over(report):
         report.majority_runs = len(run_more(majority_seeds, shares.majorities, divisor=4))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
-    unexplored = check() if checks_first and not _is_over(report) else ()
+    unexplored = check(report) if checks_first and not _is_over(report) else ()
     if shares.broadcasts and not _is_over(report):
         report.broadcast_runs = len(run_more(broadcast_seeds, shares.broadcasts))
     if shares.restarts and not _is_over(report):
@@ -217,12 +212,10 @@ def _search(
     if shares.crashes and not _is_over(report):
         report.crash_runs = len(run_more(crash_seeds, shares.crashes))
     if model_check and not checks_first and not _is_over(report):
-        unexplored = check()
-    if not _is_over(report):
-        if shares.loops:
-            announce("looking for endless runs")
-        loops_s = (seconds or 0.0) * shares.loops
-        report = _with_loop_search(report, builder, runs, loops_s, first_seed)
+        unexplored = check(report)
+    if shares.loops and not _is_over(report):
+        announce("looking for endless runs")
+        report = _with_loop_search(report, builder, runs, seconds * shares.loops, first_seed)
     report.not_covered += unexplored if report.violation is None else ()
     return report
 
@@ -314,8 +307,11 @@ def _check_limits(runs: int | None, seconds: float | None) -> None:
         raise ScenarioError(f"seconds={seconds!r} is not valid. Use a number above 0.")
 
 
-def _check_models(report: FuzzReport, models: Sequence[Model], rare: RareStates) -> tuple[str, ...]:
+def _check_models(
+    report: FuzzReport, models: Sequence[Model], rare: RareStates, announce: Callable[[str], None]
+) -> tuple[str, ...]:
     """Add the results of the model checks to the report, and return what they left out."""
+    announce("model checking")
     states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
     try:
         report.models, report.counterexample, unexplored, evidence = check_models(models, states)
