@@ -24,7 +24,7 @@ class Derived[T]:
 
     def __call__(self, state: GlobalState) -> T:
         """Return the value in this state."""
-        shared: Callable[[Derived[T], GlobalState], T] | None = state._derived
+        shared: Callable[[Derived[T], GlobalState], T] | None = state.derived_value
         return self.compute(state, None) if shared is None else shared(self, state)
 
 
@@ -46,7 +46,7 @@ class DerivedValues:
                 self._current[derived] = derived.compute(state, self._outdated.get(derived))
             return self._current[derived]
 
-        state._derived = value_of
+        state.derived_value = value_of
 
     def record_changes(self, names: Collection[str]) -> None:
         """Outdate the values that read one of these attributes."""

@@ -150,10 +150,10 @@ class GlobalState(Mapping[NodeId, NodeView]):
 
     __slots__ = (
         "_clocks",
-        "_derived",
         "_get_messages",
         "_having",
         "_views",
+        "derived_value",
         "ghost",
         "messages_were_read",
         "nodes",
@@ -178,7 +178,11 @@ class GlobalState(Mapping[NodeId, NodeView]):
         self._get_messages = get_messages
         self.messages_were_read = False
         self._clocks: Callable[[NodeId], int] | None = None
-        self._derived: Callable[..., Any] | None = None  # see `derived.py`
+        self.derived_value: Callable[..., Any] | None = None
+        """If the properties share their `Derived` values, the function that looks one up.
+
+        :meta private:
+        """
 
     @property
     def messages(self) -> tuple[Envelope, ...]:
