@@ -33,7 +33,7 @@ def _simulate(model: Model, seeds: range) -> tuple[float, float]:
         simulation = Simulation(servers, seed=abs(seed))
         for client in clients:
             simulation.add_client(client)
-        control_of(simulation).run_to(FAULT_PHASE_MS)
+        control_of(simulation).advance_to(FAULT_PHASE_MS)
         return len(simulation.trace)
 
     events, cpu_s = timed(lambda: sum(map(run, seeds)))
