@@ -83,6 +83,8 @@ class ProgressReporter:
         News, such as the start of a long phase, waits only for the first interval to end.
         """
         now, since_s = time.perf_counter(), self._started_s if is_news else self._reported_s
+        if is_news:
+            self._next_s = 0.0  # a log shows it too
         if self._hook and now - since_s >= self._interval_s:
             self._reported_s = now
             self._hook(progress)
