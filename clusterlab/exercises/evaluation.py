@@ -180,11 +180,13 @@ class _Evaluation:
 
     def called_in_failure(self) -> set[str]:
         """The methods that the counterexample calls, or else all that the checks have called."""
-        if self.counterexample is None:
+        if (trace := self.counterexample) is None:
             return self.called
         called = set[str]()
+        started = {event.node for event in trace.of("start")}  # a start may have raised an error
+        nodes = [node for node in trace.nodes if node.id in started]
         with suppress(*RAISED_BY_ANSWERS), noting_calls(self.watched, called):
-            if replay(self.counterexample, self.counterexample.nodes).ok:
+            if nodes and replay(trace, nodes).ok:
                 return called
         return self.called
 

@@ -223,7 +223,7 @@ class Second(First):
 def test_each_part_is_graded_and_reported_on_its_own(course, monkeypatch):
     path = course / "ds101/lab_60_mutex/exercises.py"
     text = path.read_text("utf-8")
-    start, end = (text.index(f"# {word} HIDDEN TESTS") for word in ("BEGIN", "END"))
+    start, end = (text.rindex(f"# {word} HIDDEN TESTS") for word in ("BEGIN", "END"))
     hidden = "ModelCheck('whole runs', lambda answer: two_nodes(answer, ALL_FINISH)),"
     path.write_text(f"{text[:start]}# BEGIN HIDDEN TESTS\n{hidden}\n{text[end:]}", "utf-8")
     correct = PARTS.format(first=FIRST[True], second=SECOND[True])
