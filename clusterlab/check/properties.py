@@ -25,6 +25,7 @@ Multiprocess Programs" (1977). A ghost variable, called an auxiliary variable by
 import sys
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
+from functools import lru_cache, partial
 from pkgutil import resolve_name
 from types import FunctionType
 from typing import Any, Literal, Protocol, TypeAlias
@@ -32,7 +33,13 @@ from typing import Any, Literal, Protocol, TypeAlias
 from clusterlab.check.global_state import GlobalState, NodeView, RecordingView
 from clusterlab.check.preconditions import Precondition
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.errors import BadValue, ClusterlabError, ScenarioError, error_location
+from clusterlab.core.errors import (
+    BadValue,
+    ClusterlabError,
+    ScenarioError,
+    error_location,
+    is_built_in,
+)
 from clusterlab.core.node import Message, Node, NodeId
 from clusterlab.core.values import equal
 from clusterlab.replay.changes import abbreviate
@@ -93,6 +100,13 @@ class Property:
                 "callable. Pass a function that takes the state and returns True, False or a "
                 "string."
             )
+
+    def sees(self, msg: Message) -> bool:
+        """Whether `state.messages` includes this message.
+
+        :meta private:
+        """
+        return self.messages is None or not _names_of_bases(type(msg)).isdisjoint(self.messages)
 
     def __call__(self, predicate: Callable[..., PredicateResult]) -> Property:
         """Return a copy of this property with the decorated function as its predicate."""
@@ -164,7 +178,7 @@ def always(
     explain: Callable[[GlobalState], str] | None = None,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
-    messages: Iterable[str] | None = None,
+    messages: Iterable[type[Message] | str] | None = None,
     *,
     preconditions: Iterable[Precondition] = (),
 ) -> Property:
@@ -183,9 +197,10 @@ def always(
         reads: The node attributes that the predicate reads. Declaring them speeds up the check,
             because the predicate then runs only once per combination of their values. Reading any
             other field is an error.
-        messages: The names of the message classes that the predicate inspects. `state.messages`
-            then contains only messages of these classes. A predicate that inspects messages without
-            declaring them has to run in every state, which is much slower.
+        messages: The message classes that the predicate inspects, or their names. `state.messages`
+            then contains only messages of these classes and their subclasses. A predicate that
+            inspects messages without declaring them has to run in every state, which is much
+            slower.
         preconditions: Conditions that at least one run must meet for the check to be meaningful,
             such as `HAS_LEADER` in `preconditions.py`. Fields that no node has are detected
             automatically, so you don't have to list them.
@@ -255,7 +270,7 @@ def sometimes(
     predicate: Callable[[GlobalState], PredicateResult] = missing_predicate,
     ghost: Ghost | None = None,
     reads: Iterable[str] | None = None,
-    messages: Iterable[str] | None = None,
+    messages: Iterable[type[Message] | str] | None = None,
 ) -> Property:
     """Define a condition that at least one state must satisfy.
 
@@ -327,13 +342,29 @@ def check_deadline(function: str, name: str, within_ms: float) -> None:
         )
 
 
-def _name_tuple(name: str, argument: str, values: Iterable[str] | None) -> tuple[str, ...] | None:
-    if isinstance(values, str):
+def _name_tuple(
+    name: str, argument: str, values: Iterable[type | str] | None
+) -> tuple[str, ...] | None:
+    if isinstance(values, str | type):
+        given = values.__name__ if isinstance(values, type) else repr(values)
         raise ScenarioError(
-            f"Property {name!r} has {argument}={values!r}, but `{argument}` must be a collection "
-            f"of names. Write {argument}=({values!r},)."
+            f"Property {name!r} has {argument}={given}, but `{argument}` must be a collection "
+            f"of names. Write {argument}=({given},)."
         )
-    return None if values is None else tuple(values)
+    if values is None:
+        return None
+    return tuple(value.__name__ if isinstance(value, type) else value for value in values)
+
+
+@lru_cache(maxsize=1024)
+def _names_of_bases(cls: type) -> frozenset[str]:
+    return frozenset(base.__name__ for base in cls.__mro__)
+
+
+def is_built_in_property(prop: Property) -> bool:
+    """Whether a property's predicate is part of clusterlab."""
+    predicate = prop.predicate
+    return is_built_in(predicate.func if isinstance(predicate, partial) else predicate)
 
 
 def validate_properties(properties: Property | Iterable[Property]) -> tuple[Property, ...]:

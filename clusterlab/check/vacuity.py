@@ -12,8 +12,10 @@ from typing import Any
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.preconditions import Precondition
-from clusterlab.check.properties import Property
+from clusterlab.check.properties import Property, is_built_in_property
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.message import Message, message_classes
+from clusterlab.core.naming.lookup import closest_name
 from clusterlab.core.node import Node
 
 CLASSES_SHOWN = 4
@@ -29,8 +31,25 @@ def require_any_applicable(properties: Sequence[Property], nodes: Sequence[Node]
 
     This check runs first, so that a long run isn't wasted.
     """
+    _require_known_messages(properties)
     if all(missing_fields(prop, nodes) for prop in properties):
         require_all_applicable(properties, nodes, unmet=())
+
+
+def _require_known_messages(properties: Iterable[Property]) -> None:
+    """Refuse a misspelled name in `messages`, with which a property would see no message."""
+    for prop in properties:
+        if not prop.messages or is_built_in_property(prop):
+            continue
+        known = {cls.__name__ for cls in (Message, *message_classes())}
+        for name in prop.messages:
+            if name not in known:
+                closest = closest_name(name, known)
+                advice = f"Did you mean {closest}?" if closest else "List the classes themselves."
+                raise ScenarioError(
+                    f"Property {prop.name!r} lists {name!r} in `messages`, but no message class "
+                    f"has that name. {advice}"
+                )
 
 
 def require_all_applicable(

@@ -370,7 +370,7 @@ class PropertyMonitor(Observer):
     def _global_state(self, prop: Property) -> GlobalState:
         views = {name: node_views.view(prop) for name, node_views in self._nodes.items()}
         ghost = None if prop.ghost is None else prop.ghost.initial
-        state = GlobalState(views, self._up_nodes(), self._message_reader(prop.messages), ghost)
+        state = GlobalState(views, self._up_nodes(), self._message_reader(prop), ghost)
         self._derived.share_with(state, prop.reads or ())
         world = self.world
         return with_clocks(state, lambda name: local_time(world.now_ms, world.hosts[name].clock))
@@ -391,14 +391,8 @@ class PropertyMonitor(Observer):
             for name in names
         }
 
-    def _message_reader(
-        self, classes: tuple[str, ...] | None
-    ) -> Callable[[], tuple[Envelope, ...]]:
-        return lambda: tuple(
-            envelope
-            for envelope in self._envelopes()
-            if classes is None or type(envelope.msg).__name__ in classes
-        )
+    def _message_reader(self, prop: Property) -> Callable[[], tuple[Envelope, ...]]:
+        return lambda: tuple(envelope for envelope in self._envelopes() if prop.sees(envelope.msg))
 
     def _envelopes(self) -> Iterable[Envelope]:
         """Return the nodes' undelivered messages. A duplicate doesn't count, as in `explore`."""

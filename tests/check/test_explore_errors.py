@@ -212,7 +212,7 @@ def test_declaring_messages_does_not_change_the_result() -> None:
     ]
     assert found[0].verdict == "violated"
     assert len({report.path for report in found}) == 1
-    undeclared_messages = always("Calm", calm, reads=(), messages=("Other",))
+    undeclared_messages = always("Calm", calm, reads=(), messages=("Bump",))
     assert (
         explore(relays(), properties=undeclared_messages, timers=1, network="multiset").verdict
         == "holds"

@@ -119,7 +119,7 @@ class GoalWatch(Observer):
                 Envelope(entry.channel.src, entry.host.id, entry.payload)
                 for entry in self._world.undelivered()
                 if entry.channel is not None and entry.channel.src != WORLD
-                if prop.messages is None or type(entry.payload).__name__ in prop.messages
+                if prop.sees(entry.payload)
             )
 
         state = GlobalState(self._views, self._up, messages, self._ghosts.get(prop.name))

@@ -7,12 +7,18 @@ from operator import getitem
 from typing import Any
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
-from clusterlab.check.properties import Property, call_user_code, explain_violation, is_satisfied
+from clusterlab.check.properties import (
+    Property,
+    call_user_code,
+    explain_violation,
+    is_built_in_property,
+    is_satisfied,
+)
 from clusterlab.check.search.dead_ends import DeadEnds
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.errors import ScenarioError, is_built_in
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.result import Violation
 from clusterlab.core.values import canonical_key
 
@@ -21,11 +27,6 @@ ABSENT = "no such field"
 
 class MessagesWereRead(Exception):  # noqa: N818 - a signal, not an error
     """Stops a search, because a predicate needs a network that removes delivered messages."""
-
-
-def _is_built_in(prop: Property) -> bool:
-    predicate = prop.predicate
-    return is_built_in(predicate.func if isinstance(predicate, partial) else predicate)
 
 
 def _id_table(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
@@ -86,10 +87,9 @@ class CachedPredicate:
     def _visible_messages(self, cells: Sequence[Cell]) -> tuple[Envelope, ...]:
         """Return the messages that the predicate can see in the given inboxes."""
         in_flight = self._tables.messages_in_flight(cells)
-        declared = self.prop.messages
-        if declared is None:
+        if self.prop.messages is None:
             return in_flight
-        return tuple(envelope for envelope in in_flight if type(envelope.msg).__name__ in declared)
+        return tuple(envelope for envelope in in_flight if self.prop.sees(envelope.msg))
 
     def global_state(self, fields: Fields) -> GlobalState:
         """Build the `GlobalState` to pass to the predicate."""
@@ -221,7 +221,7 @@ class PropertyEvaluator:
         Liveness is judged in dead ends, where it sees no messages in any network.
         """
         for one in self._all_predicates:
-            one.may_read_messages = one is self.prune or _is_built_in(one.prop)
+            one.may_read_messages = one is self.prune or is_built_in_property(one.prop)
 
     def message_readers(self) -> tuple[str, ...]:
         """Name the predicates that read messages, and may expect delivery to remove them.
@@ -231,7 +231,8 @@ class PropertyEvaluator:
         return tuple(
             one.prop.name
             for one in self._all_predicates
-            if one.reads_undeclared_messages or (one.prop.messages and not _is_built_in(one.prop))
+            if one.reads_undeclared_messages
+            or (one.prop.messages and not is_built_in_property(one.prop))
         )
 
     def check_symmetric(self, fields: Fields, images: Iterable[Fields]) -> None:

@@ -156,13 +156,11 @@ def _start_run(scene: Scene, model: Model) -> ManualRun:
 class _EverSentMonitor(PropertyMonitor):
     """Shows a property all messages so far, as the model checker does if any may arrive again."""
 
-    def _message_reader(
-        self, classes: tuple[str, ...] | None
-    ) -> Callable[[], tuple[Envelope, ...]]:
+    def _message_reader(self, prop: Property) -> Callable[[], tuple[Envelope, ...]]:
         def ever_sent() -> tuple[Envelope, ...]:
             every = (e for e in self.world.trace.of("send") if e.data["dst"] != WORLD)
             envelopes = (Envelope(e.node or "", e.data["dst"], e.data["msg"]) for e in every)
-            return tuple(e for e in envelopes if not classes or type(e.msg).__name__ in classes)
+            return tuple(envelope for envelope in envelopes if prop.sees(envelope.msg))
 
         return ever_sent
 
