@@ -297,6 +297,7 @@ def _explore(
     allow_vacuous: bool,
     one_order: bool = False,
     stops_at_messages: bool = False,
+    check_dict_order: bool = False,
 ) -> Report:
     bounds = model.bounds
     if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
@@ -358,9 +359,15 @@ def _explore(
         report.determinism_problems = (
             quick_determinism_check(nodes, invoke, ignore=("dict order",))
             or watch.problems()
-            or check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
+            or _order_problems(step_table)
         )
+    elif check_dict_order and report.verdict == "holds" and step_table.reordered_fields != set():
+        report.determinism_problems = _order_problems(step_table)
     return report
+
+
+def _order_problems(step_table: StepTable) -> tuple[str, ...]:
+    return check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
 
 
 def _with_loops(report: Report, model: Model, states_max: int, progress: ProgressHook) -> Report:
@@ -466,6 +473,17 @@ def call_limit(
         return constraint is None or constraint(node)
 
     return count
+
+
+def explore_safety(model: Model) -> Report:
+    """Look for a violation as a part of a deep search, which checks the rest by itself.
+
+    The only determinism problem that this reports is a dependence on order.
+    """
+    search = partial(
+        _explore, progress=False, check_determinism=False, allow_vacuous=True, check_dict_order=True
+    )
+    return _explore_in_fitting_network(model, search)
 
 
 def explore_one_order(model: Model) -> Report:

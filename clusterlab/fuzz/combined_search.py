@@ -314,8 +314,9 @@ def _check_models(
     announce("model checking")
     states = min(STATES_MAX, STATES_PER_RUN * report.seeds)
     try:
-        report.models, report.counterexample, unexplored, evidence = check_models(models, states)
-        report.evidence += evidence
+        checks = check_models(models, states)
+        report.models, report.counterexample = checks.lines, checks.counterexample
+        report.evidence += checks.evidence
         if report.counterexample is None:
             moments = rare.rarest(min(PREPARED_MAX, -(-report.seeds // RUNS_PER_PREPARED_STATE)))
             lines, report.counterexample, *_ = check_prepared_states(models, moments, states // 2)
@@ -325,4 +326,4 @@ def _check_models(
         return ()
     if report.counterexample is not None:
         report.not_covered = ()
-    return unexplored
+    return checks.not_covered

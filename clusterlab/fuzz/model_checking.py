@@ -24,9 +24,9 @@ from typing import NamedTuple
 from clusterlab.check.explore import (
     HANDLER_CALLS_MIN,
     call_limit,
-    explore,
     explore_loops,
     explore_one_order,
+    explore_safety,
 )
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
@@ -82,6 +82,8 @@ class ModelChecks(NamedTuple):
     counterexample: Report | None = None
     not_covered: tuple[str, ...] = ()
     evidence: tuple[Evidence, ...] = ()
+    order_problems: tuple[str, ...] = ()
+    """The handlers that depend on an order which the model checker doesn't tell apart."""
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
@@ -97,12 +99,12 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
         return checks
     model = replace(model, invoke_again=smallest.invoke_again, network=smallest.network)
     loops = _check_loops(smallest, model, states_max // LOOP_STATES_DIVISOR)
-    return ModelChecks(
-        checks.lines + loops.lines,
-        loops.counterexample,
-        checks.not_covered + loops.not_covered,
-        checks.evidence + loops.evidence,
-    )
+    evidence = checks.evidence + loops.evidence
+    if checks.order_problems:
+        evidence = tuple(each._replace(extent="up to a limit") for each in evidence)
+    orders = (f"some orders of events. {text.rstrip('.')}" for text in checks.order_problems)
+    not_covered = (*orders, *checks.not_covered, *loops.not_covered)
+    return ModelChecks(checks.lines + loops.lines, loops.counterexample, not_covered, evidence)
 
 
 def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks:
@@ -120,6 +122,7 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
     if quick.counterexample is not None:
         return quick
     lines, evidence = list(quick.lines), quick.evidence
+    problems: tuple[str, ...] = ()
     may_rise = not (has_own_bounds or _timing_assumption(smallest.faults))
     queue = list(all_bounds)
     while queue:
@@ -141,6 +144,7 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
         evidence += as_one_model(report)
+        problems = problems or report.determinism_problems
         if bounds.crashes and bounds in all_bounds:
             is_finished = report.verdict == "holds"
         states_max -= min(report.states, share)
@@ -150,9 +154,11 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
         elif may_rise and others == queue and report.verdict == "holds":
             queue += _with_more_timers(bounds) if report.states < states_max else ()
     if further and not is_finished:
-        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence)
+        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence, problems)
     checks = _check_more_crashes(model, further, further_states, one_order=False)
-    return checks._replace(lines=(*lines, *checks.lines), evidence=evidence + checks.evidence)
+    lines += checks.lines
+    evidence += checks.evidence
+    return checks._replace(lines=tuple(lines), evidence=evidence, order_problems=problems)
 
 
 def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
@@ -453,11 +459,7 @@ def _explore(model: Model, bounds: Bounds, states_max: int, *, one_order: bool =
     limit = call_limit(max(HANDLER_CALLS_MIN, states_max), bounds.constraint)
     states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
-    if one_order:
-        return explore_one_order(model)
-    return explore(
-        model, progress=False, check_determinism=False, allow_vacuous=True, find_loops=False
-    )
+    return explore_one_order(model) if one_order else explore_safety(model)
 
 
 def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
@@ -480,6 +482,8 @@ def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
 def _outcome(report: Report) -> str:
     if report.verdict == "violated":
         return f"{report.property} is violated"
+    if report.determinism_problems:
+        return f"no safety violation in {report.states:,} states (some orders left out)"
     if report.verdict == "holds":
         return f"no safety violation in all {report.states:,} states"
     if not report.depth:
