@@ -70,6 +70,7 @@ def test_a_node_that_may_restart_shows_only_its_disk():
     assert fuzz_crashes(model, 10).violation is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("delay_max_ms", [None, 50])
 @pytest.mark.parametrize("links", ["fifo", "reliable"])
 def test_a_crash_leaves_any_subset_of_messages_but_no_gap_in_a_fifo_link(links, delay_max_ms):
@@ -91,6 +92,7 @@ def test_a_crash_leaves_any_subset_of_messages_but_no_gap_in_a_fifo_link(links, 
     assert any(c > b for b, c in outcomes)  # which no prefix of the sends gives
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("links", ["fifo", "reliable"])
 def test_a_uniform_broadcast_that_trusts_its_own_acknowledgment_is_found(links):
     model = uniform_broadcast.model(uniform_broadcast.Process, quorum=1)

@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from clusterlab import Kill, Raft, Restart, Trace, explore
 from clusterlab.check.invariants import paxos, raft
 from clusterlab.check.properties import always, always_step, sometimes
@@ -88,6 +90,7 @@ def test_a_forgotten_vote_is_caught_before_the_second_leader() -> None:
     assert len(report.trace.of("kill")) == 1
 
 
+@pytest.mark.long
 def test_an_acceptor_that_ignores_its_promise() -> None:
     nodes = dueling_proposers(IgnoresItsPromise)
     report = explore(

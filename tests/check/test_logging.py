@@ -114,6 +114,7 @@ def results(kind):
     )
 
 
+@pytest.mark.long
 def test_logging_changes_no_result(log_file):
     assert results(Logs) == results(Quiet)
     for message in ("module", "adapter", "class", "KeyError: 'caught'"):

@@ -84,6 +84,7 @@ def test_all_three_searches_find_the_same_bug_in_one_model():
     assert [result.violation.property for result in found] == ["AtMostOnce"] * 3
 
 
+@pytest.mark.long
 def test_neither_search_duplicates_a_message_on_a_reliable_network():
     faults = replace(SHORT, links="reliable", failures="none")
     model = Model(pair(), properties=AT_MOST_ONCE, faults=faults, bounds=Bounds(timers=3))

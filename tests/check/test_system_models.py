@@ -200,6 +200,7 @@ def traces(model):
     return [run_seed(model, seed=seed).trace for seed in range(-8, 12)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("failures", ["none", "crash-stop", "crash-recovery"])
 def test_reliable_links_lose_only_messages_to_or_from_crashed_nodes(failures):
     events = [
@@ -217,6 +218,7 @@ def test_reliable_links_lose_only_messages_to_or_from_crashed_nodes(failures):
             assert cause == ("kill", event.data["src"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("faults", "bounds", "is_ordered"),
     [
@@ -313,6 +315,7 @@ class StreamerAnswer(Streamer):
         self.received = (*self.received, m.number)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("links", ["fair-loss", "reliable"])
 def test_a_unit_test_sends_duplicates_only_on_fair_loss_links(links):
     test = UnitTest(
@@ -338,6 +341,7 @@ def test_a_unit_test_sends_duplicates_only_on_fair_loss_links(links):
     assert feedback.ok or "idempotent" in str(feedback)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("faults", "count"),
     [

@@ -132,6 +132,7 @@ def test_a_role_that_never_equals_leader_is_vacuous(check):
     assert "no run had a node whose `role` is 'leader'" in str(report)
 
 
+@pytest.mark.long
 def test_a_search_without_any_election_is_vacuous():
     assert explore(Raft.group(3), properties="ElectionSafety", timers=0).vacuous
     assert explore(Raft.group(3), properties="ElectionSafety", timers=1).ok

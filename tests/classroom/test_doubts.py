@@ -66,6 +66,7 @@ def homework(tmp_path):
         yield new_course(tmp_path) / "homework-1.toml"
 
 
+@pytest.mark.long
 def test_a_labs_exercises_are_those_that_its_solution_answers(tmp_path):
     files = {f"student{lab}x/lab.ipynb": path for lab, path in SOLUTIONS.items()}
     works = read_class(write(tmp_path, files)).works
@@ -212,6 +213,7 @@ def attempt(code):
     return attempts_in("x.ipynb", text, modules=MODULES)["12/histories"][0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "code",
     [

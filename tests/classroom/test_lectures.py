@@ -209,6 +209,7 @@ def test_the_available_shop_oversells_only_after_a_fault(monkeypatch):
         assert attack.report(shop).sold_twice
 
 
+@pytest.mark.long
 def test_no_way_of_guessing_does_much_better_than_chance():
     lopsided = [Poll("Why?", ("because", "no"), answer=0)] * 4
     assert [text.split(" is ")[0] for text in giveaways(lopsided)] == [
@@ -321,6 +322,7 @@ def test_every_question_is_legible_from_the_back_row(give):
     assert small == {}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("by_hands", [False, True])
 def test_the_class_sees_the_run_of_its_own_choice(give, by_hands):
     slide = next(slide for slide in slides_of("paxos") if slide.heading == "You are the proposer")

@@ -145,6 +145,7 @@ def test_procedures_and_components_work_as_without_the_sandbox(tmp_path):
         assert outcome(result) == outcome(without_sandbox(files, tmp_path, result["test"], [7]))
 
 
+@pytest.mark.long
 def test_packages_debug_output_and_imports_for_a_demo_do_no_harm():
     files = {
         "store.py": "import pytest, logging, sys, os\n"

@@ -224,6 +224,7 @@ def test_a_bad_archive_only_affects_its_student(kind, read):
     assert message in ann.problems[0]
 
 
+@pytest.mark.long
 def test_the_limit_per_student_also_applies_outside_zip_files(read):
     files = {f"ann/{n}.py": "x = 1" for n in range(archives.SUBMISSION_FILES)}
     ann, ben = read({**files, "ann/x.ipynb": "A", "ben/x.ipynb": "B"}).works

@@ -18,6 +18,7 @@ from clusterlab.fuzz.targets import find_models
 ALONE = ["--workers", "1"]
 
 
+@pytest.mark.long
 def test_a_passing_check_reports_safety_and_progress(command):
     output = command("check", "paxos", "--seeds", "6", *ALONE)
     expected = ("Safety HELD in 12 runs (sampled).", "no stall in 6 runs (sampled)", "Decides 6")
@@ -34,6 +35,7 @@ def test_seed_is_short_for_seeds_and_says_how_to_run_one_seed(flag, warns, capsy
     assert ("--first-seed 6 --seeds 1" in printed.err) == warns
 
 
+@pytest.mark.long
 def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, command):
     target = "clusterlab.course.planted_bugs.raft_election:ForgetsItsVote"
     arguments = ["check", target, "--seeds", "2", "--nodes", "3", "--save", str(tmp_path / "runs")]
@@ -93,6 +95,7 @@ def test_the_default_check_does_the_same_work_however_fast_time_passes(command, 
     assert "Crashes in steps: 2 more runs" in output
 
 
+@pytest.mark.long
 def test_a_model_with_longer_runs_gets_fewer_of_them(monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.effort.TRIAL_SEEDS", range(1))
     assert default_runs(find_models("raft")) < default_runs(find_models("two-phase-commit"))
@@ -143,6 +146,7 @@ def test_bad_arguments_give_one_error_message_and_exit_2(arguments, message, com
     assert "Traceback" not in output
 
 
+@pytest.mark.long
 def test_an_unreachable_ray_cluster_is_reported(command):
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # and does not listen

@@ -101,6 +101,7 @@ def test_an_experiment_that_cannot_be_shared_says_why(command, name, reason):
     assert reason in command("share", name, code=cli.USAGE)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("option", "speed"), [("", 0.2), ("--speed 0.5", 0.5)])
 def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatch, option, speed):
     speeds = []
@@ -114,6 +115,7 @@ def test_a_run_of_hours_is_sped_up_unless_the_speed_was_chosen(typed, monkeypatc
     assert "Correct answer" in output
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("may", "allowed"), [("look", []), ("vote", ["act"])])
 def test_guests_can_act_at_the_end_unless_they_may_only_look(typed, monkeypatch, may, allowed):
     granted = []

@@ -70,6 +70,7 @@ def test_the_run_time_check_finds_each_kind_of_mistake():
     ]
 
 
+@pytest.mark.long
 def test_the_traces_of_earlier_releases_have_the_declared_types():
     files = ROOT.glob("tests/releases/*/**/*.jsonl")
     traces = [path for path in files if path.read_bytes().startswith(b'{"clusterlab_trace"')]
@@ -90,6 +91,7 @@ def optional_reads(source):
                 yield key
 
 
+@pytest.mark.long
 def test_the_package_tests_only_for_declared_keys():
     assert set(optional_reads("e.data.get('rol') or 'lable' in e.data")) == {"rol", "lable"}
     declared = {key for data in DATA_TYPES.values() for key in get_type_hints(data)}

@@ -162,6 +162,7 @@ def test_a_dataclass_is_state_like_a_dict_of_its_fields(has_eq: bool) -> None:
     assert not equal(item, Tally({"n1"}, count=True))
 
 
+@pytest.mark.long
 @given(values, values)
 def test_a_change_turns_the_old_value_into_the_new(old: Any, new: Any) -> None:
     assert apply_change(old, diff(old, new)) == new

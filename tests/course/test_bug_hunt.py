@@ -129,6 +129,7 @@ def test_a_quiz_run_is_shown_without_the_explanation_that_names_its_bug():
     assert ViolationDisplay.of(RUNS["B"].trace) is None
 
 
+@pytest.mark.long
 def test_in_a_terminal_the_score_is_kept_until_the_next_day(typed):
     feedback = typed("hunt", "four", "99", "1", "4")
     assert feedback.count("Enter a number from 1 to 7") == 2
@@ -215,6 +216,7 @@ def nothing_falls(before, after):
     return nothing_falls_within_a_term(before, after) and after.commit_index >= before.commit_index
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["21/copies-only_leaders_count-still too weak"])
 @pytest.mark.parametrize(
     ("name", "answer", "message"),

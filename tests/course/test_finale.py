@@ -75,6 +75,7 @@ def sells_tickets(server):
         return first and not shop.invoke("east", Buy(7, "Bob"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("edits", "is_checked"),
     [
@@ -176,6 +177,7 @@ def with_members(workspace, first, second):
 FIELD = "last: int = __import__('clusterlab').volatile(0)"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("first", "second"),
     [
@@ -195,6 +197,7 @@ def test_any_two_different_members_of_one_name_are_reported(workspace, capsys, f
     assert "OURS: rename last, which 15/step-down has too" in capsys.readouterr().out
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("first", "second", "checked_together"),
     [

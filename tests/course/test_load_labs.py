@@ -93,6 +93,7 @@ def test_a_service_recovers_from_an_outage_with_spare_capacity_or_a_retry_budget
         assert recovers or question.seen(cluster) == question.answer
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["AdmissionControl-options1-0.6-0.72"])
 @pytest.mark.parametrize(
     ("server", "options", "least", "most"),
@@ -175,6 +176,7 @@ def start_shop(seed: int, requests_per_s: float) -> Cluster:
     return cluster
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("drains", [False, True])
 def test_three_restarts_cost_requests_unless_each_server_is_drained(drains: bool) -> None:
     question = questions()["19/restarts"]

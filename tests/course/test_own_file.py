@@ -215,6 +215,7 @@ def test_a_learner_fills_the_gaps_and_each_mistake_is_named_at_its_own_gap(save_
     assert not Path("../../progress.jsonl").exists()
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("save_lab")
 def test_other_correct_rules_pass_and_missing_answers_are_marked_as_ours():
     write_my_raft()
@@ -225,6 +226,7 @@ def test_other_correct_rules_pass_and_missing_answers_are_marked_as_ours():
     assert sells_tickets(load_my_raft())
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("save_lab")
 @pytest.mark.parametrize(
     ("method", "old", "new"),
@@ -258,6 +260,7 @@ def verdict_after(old, new):
     return check_my_raft()
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("save_lab")
 def test_handlers_get_the_files_own_classes_whose_fields_must_stay():
     checks = {
@@ -272,6 +275,7 @@ def test_handlers_get_the_files_own_classes_whose_fields_must_stay():
     assert "must define `VoteReply`" in verdict_after("class VoteReply", "class Vote").sentence
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("save_lab")
 def test_only_the_failing_test_shows_what_it_printed(capsys):
     feedback = verdict_after("self.votes.add(src)", "print(src); self.votes.update(src)")
@@ -334,6 +338,7 @@ def test_a_field_that_is_no_longer_saved_is_named(field):
     assert f"`{field}` isn't saved to disk" in check_my_raft().mistake
 
 
+@pytest.mark.long
 def test_an_answer_moves_with_its_helpers_unless_it_needs_our_class(save_lab, capsys):
     helpers = (
         "from operator import ge\nfrom clusterlab import Raft, majority, volatile\n\n"

@@ -272,6 +272,7 @@ def test_without_retries_the_driver_gets_an_error_on_ray(live):
     assert (run.reported("error"), run.charged) == (["WorkerCrashedError"], [40])
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_a_busy_actor_prints_blocks_the_next_one_and_is_killed_at_once_on_ray(
     live, capsys, monkeypatch

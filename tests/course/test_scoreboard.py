@@ -48,6 +48,7 @@ class Unfinished(Raft):
         raise NotImplementedError("<script>")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("server", "headline"),
     [

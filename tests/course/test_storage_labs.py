@@ -130,6 +130,7 @@ def test_only_users_with_keys_on_the_crashed_server_are_blocked(dead, seen):
         assert questions()["18/server-crash"].seen(store) == seen
 
 
+@pytest.mark.long
 def test_a_crashed_mover_blocks_one_user_and_loses_nothing():
     plan = rebalancing_moves(SlotServer.group(4, serving=3))
     assert {move.slot for move in plan} == {0, 4, 8}

@@ -81,6 +81,7 @@ class StatusAsText(Bully):
             self.start_election()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "answer", "message"),
     [

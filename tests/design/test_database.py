@@ -96,6 +96,7 @@ def test_reads_from_replicas_are_stale_by_up_to_the_lag(read_from):
     assert check_staleness(history, ms=90).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mode", MODES)
 def test_losing_two_of_three_replicas_stops_only_raft(mode):
     design = service(mode, until_ms=3_000)

@@ -77,6 +77,7 @@ CASES = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["one zone", "split brain"])
 @pytest.mark.parametrize("case", CASES)
 def test_a_follow_up_tells_a_weak_design_from_the_fixed_one(case):
@@ -156,6 +157,7 @@ def test_advice_never_recommends_what_the_design_has(parts, row, kind, taken):
     assert [setting for setting in taken if setting in advice] == []
 
 
+@pytest.mark.long
 def test_shards_do_not_help_with_a_hot_key():
     review, hot = answer(SLOW.replace("db", service_ms=20), "hot key")
     assert review.is_weakness(hot)
@@ -182,6 +184,7 @@ def test_a_limiter_that_sheds_load_is_no_weakness():
     assert load.outcomes == ()
 
 
+@pytest.mark.long
 def test_a_smaller_copy_has_the_same_utilization():
     design = Design(Users(2_000), AppServers(4), Database(slots=16))
     small = scaled_down(design, excess_load(design))

@@ -319,6 +319,7 @@ def test_a_fault_can_name_a_part_a_zone_or_a_region(fault, availability):
     assert design.run(0.3, faults=[(0, fault)]).availability == availability
 
 
+@pytest.mark.long
 def test_the_replay_of_a_stale_read_has_the_fill_the_write_and_the_read():
     design = shop(Cache(), Database(), keys=10, writes=0.2)
     card = design.run(2, faults=[(300, Link("app1", "cache", block=True))])

@@ -222,6 +222,7 @@ def test_the_simulator_applies_and_records_every_fault():
     check_run("sim")
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_ray_applies_and_records_every_fault():
     check_run("live")

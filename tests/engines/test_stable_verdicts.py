@@ -51,6 +51,7 @@ def hunt_verdicts(source, bounds):
     }
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["stream-True-0"])
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("has_bug", [False, True])

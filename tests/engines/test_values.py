@@ -215,6 +215,7 @@ print(sorted(f"{kind.__module__}.{kind.__name__}" for kind in timers))
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_origins", [True, False])
 def test_a_trace_loads_the_same_whatever_else_was_imported(tmp_path, has_origins):
     cluster = Cluster(Raft.group(3), engine="sim")

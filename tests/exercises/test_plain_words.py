@@ -114,6 +114,7 @@ def test_an_error_from_the_sandbox_is_part_of_a_whole_sentence():
         GeneratedTests("votes", lambda: [test])(Raises, print)
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["15/election-restriction-any log that ends in the same term"])
 @pytest.mark.parametrize(
     ("name", "mistake"),

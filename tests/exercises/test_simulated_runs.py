@@ -217,6 +217,7 @@ class Disk(Storage):
         self.last_write = m
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("is_careless", "expected"),
     [

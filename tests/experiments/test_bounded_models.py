@@ -94,6 +94,7 @@ def test_a_passing_model_is_enlarged_until_time_runs_out(monkeypatch):
     assert model.explore_further(0.0) is None
 
 
+@pytest.mark.long
 def test_a_violation_in_a_larger_model_fails_the_check():
     """With one timer each, no term has two leaders. With two, a forgotten vote causes one."""
     once = BoundedModel(

@@ -28,6 +28,7 @@ def test_a_session_token_hides_replication_lag():
     assert not page_refreshes(1200, token=True).dots["Old page"]
 
 
+@pytest.mark.long
 def test_reads_are_stale_only_if_quorums_do_not_overlap():
     assert any(share for _, share in stale_reads(1, 1).points)
     assert not any(share for _, share in stale_reads(2, 2).points)

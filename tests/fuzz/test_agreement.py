@@ -165,6 +165,7 @@ def lossy_fifo_bank(seed):
     return replace(bank(seed), faults=faults, bounds=Bounds(timers=4, losses=None))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("generate", "seed"),
     [

@@ -155,6 +155,7 @@ def test_a_models_own_bounds_follow_the_weaker_faults():
     assert crash.model.bounds == Bounds(network="fifo", timers=3, crashes=1)
 
 
+@pytest.mark.long
 def test_the_command_saves_a_page_for_each_counterexample(command, tmp_path):
     options = ["--assumptions", "--runs", "12", "--workers", "1", "--save", str(tmp_path)]
     output = command("check", f"{__name__}:COUNTING", *options)

@@ -30,6 +30,7 @@ def test_a_receipt_may_only_take_the_maximum(clock):
     assert fuzz_model(clock_model(clock, 3), range(2)).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("clock", ["LamportMaximum", "VectorMaximum"])
 def test_such_a_clock_only_differs_from_the_lab(clock, command):
     output = command("check", f"{__name__}:{clock}", "--runs", "2", "--workers", "1")

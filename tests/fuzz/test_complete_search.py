@@ -270,6 +270,7 @@ def test_a_line_that_no_state_reaches_is_still_reported():
     )
 
 
+@pytest.mark.long
 def test_only_the_default_check_ends_early(command):
     arguments = ("check", f"{__name__}:CORRECT", "--workers", "1")
     assert "every run that the faults allow" in command(*arguments)
@@ -281,6 +282,7 @@ def test_a_failure_in_the_few_runs_keeps_its_seed(command):
     assert "To find the cause: clusterlab debug" in output
 
 
+@pytest.mark.long
 def test_an_assumption_is_not_needed_if_every_run_without_it_passes(monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.complete_search.RUNS", 2)
     report = check_assumptions(

@@ -42,6 +42,7 @@ def test_a_report_counts_pairwise_coverage() -> None:
     assert report.coverage_table().splitlines()[1 + row].split()[column - row] == str(both)
 
 
+@pytest.mark.long
 def test_selected_seeds_favor_uncovered_pairs() -> None:
     """For as many runs, fewer pairs are uncovered, and the rarest pair is more frequent."""
 
@@ -126,6 +127,7 @@ def test_the_coverage_of_a_protocol_has_no_generated_code_or_wrappers():
     assert [file for file in files if "clusterlab" not in file.parts[-5:]] == []
 
 
+@pytest.mark.long
 def test_coverage_is_measured_again_and_leaves_a_debugger_alone():
     def debugger(*_):
         return None

@@ -1,5 +1,7 @@
 """An eventually perfect failure detector may be wrong for a while, but not forever."""
 
+import pytest
+
 from clusterlab import (
     Faults,
     Message,
@@ -68,6 +70,7 @@ def test_a_passing_suspicion_is_no_violation():
     assert check(increase_ms=100).ok
 
 
+@pytest.mark.long
 def test_suspicions_that_never_end_are_reported_at_the_deadline():
     violation = check(increase_ms=0).violation
     assert violation.property == "Accurate"

@@ -32,6 +32,7 @@ def crashed(run):
     return {event.node for event in run.trace.of("kill")}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("crashable", [0, 1])
 def test_faults_that_target_the_leader_crash_only_crashable_servers(crashable):
     model = Model(three_servers, faults=Faults(crashable=crashable))
@@ -58,6 +59,7 @@ def test_disks_fail_only_on_crashable_servers(limit):
         assert len({fault.node for _, fault in schedule if isinstance(fault, kinds)}) <= 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["LinkFault", "Link", "Heal", "HoldMessage", "DuplicateMessage"])
 def test_an_excluded_kind_of_fault_is_never_injected(kind):
     features, limits = (("replication", "AppendEntries"),), Faults(fault_phase_ms=1_500)

@@ -104,12 +104,14 @@ def test_one_crash_needs_two_rounds(rounds, verdict):
     assert explore(replace(flooding(3, 1, rounds), bounds=Bounds(crashes=1))).verdict == verdict
 
 
+@pytest.mark.long
 def test_the_automatic_bounds_try_as_many_crashes_as_declared():
     report = check_models([flooding(4, 2, rounds=2)], 60_000).counterexample
     assert len(report.trace.of("kill")) == 2
     assert not replay(report.trace, report.nodes).disagreements
 
 
+@pytest.mark.long
 def test_crashes_that_the_search_did_not_finish_are_reported():
     report = deep_search(flooding(4, 2, rounds=3), 2)
     assert report.ok

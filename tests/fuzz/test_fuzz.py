@@ -65,6 +65,7 @@ def run_heartbeaters(properties=(), schedule=None, **faults):
     return run_seed(model, seed=1, schedule=schedule)
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["paxos-60"])
 @pytest.mark.parametrize(("name", "seeds"), [("raft", 8), ("paxos", 60)])
 def test_a_correct_protocol_satisfies_its_properties_under_faults(name, seeds):

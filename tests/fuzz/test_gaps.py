@@ -146,6 +146,7 @@ def test_a_graded_check_keeps_the_runs_that_it_had_when_a_lone_server_was_spared
 # --- faults that were never injected ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "model",
     [
@@ -228,6 +229,7 @@ CRASHABLE_CLIENT = store(crashable=["n1", "c"])
 CLIENT_GAP = "crashes of c, because the fuzzer crashes only servers"
 
 
+@pytest.mark.long
 def test_a_crashable_client_is_named_by_every_entry_point(command):
     report = deep_search(CRASHABLE_CLIENT, runs=2, model_check=False)
     assert report.ok
@@ -284,6 +286,7 @@ class Noisy(Store):
         return super().perform(operation)
 
 
+@pytest.mark.long
 def test_a_report_counts_the_runs_with_tracebacks_and_shows_the_first():
     faults = Faults(fault_phase_ms=200, **QUIET)
     report = fuzz_model(Noisy.model(1, clients=1, faults=faults), [3, 4], check_determinism=False)

@@ -113,6 +113,7 @@ def test_a_vote_that_is_not_persisted_is_found_with_the_same_seed_every_time():
     assert not runner_for(FORGETFUL).run(first.seed).ok
 
 
+@pytest.mark.long
 def test_a_passing_report_states_the_search_effort():
     report = deep_search(
         Model(partial(Described.group, 3), faults=Faults(fault_phase_ms=1000)),

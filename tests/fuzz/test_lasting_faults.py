@@ -75,6 +75,7 @@ def test_a_property_sees_a_connected_majority_whatever_fault_lasts():
     assert f"lasting faults ({', '.join(EVERY_FAULT)})" in report.assumptions
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ["partial-partition", "one-way-link"])
 def test_a_model_must_survive_only_the_faults_that_it_names(fault):
     assert deep_search(listeners(all_are_connected), 4, model_check=False).ok
@@ -174,6 +175,7 @@ class KeepsItsLeases(MultiPaxos):
         return False
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("bug", "violated"),
     [
@@ -265,6 +267,7 @@ def agree(state):
     return len(decisions) == 1 and None not in decisions
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("rounds", [2, 3])
 def test_heartbeats_hide_no_bug_that_needs_two_crashes(rounds):
     model = Model(

@@ -29,6 +29,7 @@ def repeated_classes(trace):
     return {type(event.data["msg"]).__name__ for event in steps}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("search", "model"),
     [
@@ -65,6 +66,7 @@ def test_a_correct_algorithm_has_none(model):
     assert search_loops([model], 50, 0.0, 0) == (10, None)
 
 
+@pytest.mark.long
 def test_a_counter_that_ends_the_loop_long_after_the_deadline_is_no_violation():
     tick = timer_move("n", models.Tick())
     assert confirm_loop(models.COUNTING, models.COUNTS, [], [tick]) is None
@@ -77,6 +79,7 @@ def test_a_loop_that_needs_equal_timeouts_is_not_confirmed_with_random_ones():
     assert confirm_loop(random, random.properties[0], [], loop) is None
 
 
+@pytest.mark.long
 def test_check_reports_a_loop_and_debug_repeats_it(command):
     what = f"{models.__name__}:RESTARTING"
     output = command("check", what, "--runs", "10", "--workers", "1", code=cli.FAILED)
@@ -85,6 +88,7 @@ def test_check_reports_a_loop_and_debug_repeats_it(command):
     assert "Reply(is_granted=False)" in command("debug", what, "--seed", seed, code=cli.FAILED)
 
 
+@pytest.mark.long
 def test_paxos_needs_timing_and_the_run_is_the_textbooks_duel():
     rows = {row.assumption: row for row in check_assumptions(models.paxos(), runs=2).rows}
     duel = rows["partial synchrony"].progress.counterexample

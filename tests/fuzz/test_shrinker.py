@@ -123,6 +123,7 @@ deliver n1 n2 AppendEntries     # the heartbeat, late
 """
 
 
+@pytest.mark.long
 def test_shrinking_preserves_a_handlers_exception() -> None:
     nodes = [*Truncates.group(3), Client("c1", servers=("n1", "n2", "n3"))]
     played = play_scenario(LATE_HEARTBEAT, nodes)
@@ -280,6 +281,7 @@ class NumberWriter(Node):
         self.set_timer(t, 30)
 
 
+@pytest.mark.long
 def test_a_run_with_a_corrupted_disk_shrinks_to_the_relevant_bit(tmp_path: Path) -> None:
     readable = always(
         "Readable", lambda state: all(type(one) is int for n in state.nodes for one in n.log)

@@ -22,6 +22,7 @@ def first_violation(model, count):
     return next((run.violation.property for run in runs(model, count) if run.violation), None)
 
 
+@pytest.mark.long
 def test_a_follower_that_confirms_a_round_of_an_earlier_term_is_found():
     model = find_models("tests.fuzz.restart_bugs:ConfirmsOldRounds")[0]
     assert first_violation(model, 5) == "ReadIsConfirmed"
@@ -29,6 +30,7 @@ def test_a_follower_that_confirms_a_round_of_an_earlier_term_is_found():
     assert first_violation(only_the_clients, 30) == "linearizable"
 
 
+@pytest.mark.long
 def test_the_built_in_read_index_passes():
     model = find_models("clusterlab.protocols.raft.reads:ReadIndex")[0]
     assert first_violation(model, 5) is None
@@ -43,12 +45,14 @@ def test_a_gateway_that_reuses_its_tickets_is_found_with_only_the_allowed_faults
     assert {fault.node for fault in faults if isinstance(fault, Kill)} == {"gateway"}
 
 
+@pytest.mark.long
 def test_the_deep_search_finds_the_gateway_and_explains_it():
     report = deep_search(gateway_model(Gateway), 8, model_check=False)
     assert is_restart_seed(report.seed)
     assert "restarts" in str(report.diagnose())
 
 
+@pytest.mark.long
 def test_a_gateway_that_saves_its_tickets_passes():
     report = deep_search(gateway_model(CarefulGateway), 20, model_check=False)
     assert report.ok

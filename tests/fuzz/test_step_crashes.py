@@ -73,6 +73,7 @@ AT_START, LATER = broadcast(BestEffort, at_start=True), broadcast(BestEffort, at
 RELAYED = broadcast(Relaying, at_start=True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["AT_START", "LATER"])
 def test_a_crash_in_the_middle_of_a_broadcast_is_found_and_replayed(name, command):
     model = globals()[name]
@@ -83,6 +84,7 @@ def test_a_crash_in_the_middle_of_a_broadcast_is_found_and_replayed(name, comman
     assert "crashed servers stay down" in " ".join(output.split())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("at_start", [True, False])
 def test_a_broadcast_that_is_relayed_passes(at_start):
     report = deep_search(broadcast(Relaying, at_start=at_start), 20)
@@ -98,6 +100,7 @@ def test_no_message_is_taken_back_without_the_crash_of_its_sender():
     assert run_seed(AT_START, seed=failure.seed, schedule=rest).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("model", [AT_START, LATER])
 def test_plain_fuzzing_moves_late_faults_to_the_work(model):
     report = fuzz_model(model, range(30))
@@ -112,6 +115,7 @@ def test_plain_fuzzing_moves_late_faults_to_the_work(model):
     assert fuzz_model(RELAYED, range(30)).ok
 
 
+@pytest.mark.long
 def test_an_exercise_crashes_an_algorithm_before_it_has_finished():
     check = FuzzCheck("runs", lambda answer: broadcast(answer, at_start=False), range(30))
     assert check(BestEffort, print).broken == "Agreement"

@@ -143,6 +143,7 @@ def test_the_further_invariants_change_no_run(name):
     assert len({run_seed(models[1], seed=1).trace.digest() for models in (plain, strict)}) == 1
 
 
+@pytest.mark.long
 def test_all_models_can_be_sent_to_workers():
     for name in TARGETS:
         models = (*find_models(name), *find_variants(name, None, None))
@@ -177,6 +178,7 @@ def test_a_raft_that_elects_with_more_servers_may_commit_with_fewer():
     assert run_seed(by_majority, seed=2).violation.property == "QuorumLogInv"
 
 
+@pytest.mark.long
 def test_the_first_suspect_is_the_step_that_the_base_class_would_not_take():
     model = model_of(unsafe_subclasses.PicksByPopularity, True, -194)
     unstaged = [prop for prop in model.properties if prop.name != "HighestBallotWins"]
@@ -206,6 +208,7 @@ class IgnoresReports(Proposer):
         return self.requested_value()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("proposer", [Proposer, IgnoresReports])
 def test_the_history_variable_agrees_with_a_network_that_keeps_every_message(proposer):
     nodes = [proposer(name, acceptors=("a1",)) for name in ("p1", "p2")]
@@ -269,6 +272,7 @@ WITHOUT_TARGET = {
 }
 
 
+@pytest.mark.long
 def test_every_listed_class_can_be_subclassed_and_checked():
     exempt = " ".join(WITHOUT_TARGET.values()).split()
     classes = listed_classes()
@@ -303,6 +307,7 @@ def start_each_check(cls, *_):
     return lab_finding(cls, 600, stop)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "base",
     [
@@ -392,6 +397,7 @@ class MergesAnswers(unsafe_subclasses.SlotServer):
         super().on_install(src, type(m)(m.number, m.slot, m.values, tuple(rows.values())))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "correct",
     [
@@ -407,6 +413,7 @@ def test_another_way_to_keep_a_rule_passes(correct):
     assert run_seed(model_of(correct, False, -1), seed=-1).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("wrong", "invariant"),
     [
@@ -434,6 +441,7 @@ class IgnoresOneClient(Raft):
             super().on_request(src, m)
 
 
+@pytest.mark.long
 def test_a_slow_cluster_answers_its_clients_and_one_that_starves_a_client_does_not():
     strict = model_for_seed(TARGETS["multipaxos"].models(Thrifty), -13)
     assert run_seed(strict, seed=-13).violation.property == "EveryClientIsAnswered"
@@ -474,6 +482,7 @@ class HandlesFive(Acceptor):
             self.note("never")  # pragma: no cover
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("effort", [["--seeds", "2"], ["--runs", "2"]])
 def test_the_report_names_the_lines_that_never_ran(capsys, effort):
     code, output = check(capsys, f"{__name__}:Misspelled", *effort)
@@ -487,6 +496,7 @@ def test_a_line_that_runs_only_in_a_variant_counts_as_tested(capsys):
     assert check(capsys, f"{__name__}:HandlesFive", "--seeds", "1")[1].startswith("Safety HELD")
 
 
+@pytest.mark.long
 def test_the_printed_command_repeats_a_failure_in_a_variant(capsys, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     options = "--seeds", "1", "--first-seed", "-23"

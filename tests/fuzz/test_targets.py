@@ -129,6 +129,7 @@ def test_every_target_can_be_shared_among_processes(monkeypatch: pytest.MonkeyPa
         assert len(deserialize(serialize(one.models()))) == len(one.models())
 
 
+@pytest.mark.long
 @pytest.mark.extra(
     except_for=[
         "paxos",

@@ -40,6 +40,7 @@ def test_a_handler_that_only_a_script_runs_is_shown_instead_of_the_runs_code():
     assert "\nStep " not in text
 
 
+@pytest.mark.long
 def test_a_law_of_merge_is_one_short_line_and_shows_the_merge():
     report = first_failure(KeepsOwnAdds)
     assert report.explanation.startswith("merging the states of ")

@@ -14,6 +14,7 @@ def violated(target, size=None):
     return [violation.property for violation in run.violations]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["PreVotesOnTimeoutNow", "SendsNoTimeoutNow"])
 def test_a_transfer_that_never_succeeds_is_a_violation(name):
     assert violated(f"tests.fuzz.restart_bugs:{name}") == ["TransferSucceeds"]

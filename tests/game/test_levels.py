@@ -196,6 +196,7 @@ def test_the_solver_refuses_bounds_that_miss_an_attack():
         solve(Match(replace(GAME.levels["retry"], checked_timers={})))
 
 
+@pytest.mark.long
 def test_playing_imports_no_heavy_package():
     program = """
 import sys

@@ -195,6 +195,7 @@ def test_a_replay_ends_when_the_goal_is_reached_early():
     assert [bool(frame["win"]) for frame in result["frames"]] == [False, True]
 
 
+@pytest.mark.long
 def test_the_precomputed_responses_are_small_and_equal_the_live_ones():
     responses = precompute(GAME)
     assert len(gzip.compress(json.dumps(responses).encode())) < 50_000

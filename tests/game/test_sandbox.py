@@ -61,6 +61,7 @@ def committed(frame):
     return [int(dict(node["facts"])["committed"]) for node in frame["nodes"][:5]]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ["crash", "partition", "pause"])
 def test_the_cluster_replaces_its_leader_and_keeps_committing(fault):
     sandbox = Sandbox()
@@ -140,6 +141,7 @@ def test_random_moves_do_no_damage_without_a_flaw(seed):
     assert max(committed(frame)) > 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("link", OUTCOMES)
 def test_a_stored_link_has_the_same_outcome(link):
     frame = end_of(link)
@@ -178,6 +180,7 @@ def test_switching_a_flaw_repeats_the_run():
     assert ask(flaws=["double-vote"]) == broken
 
 
+@pytest.mark.long
 def test_a_run_goes_on_beyond_the_limits_of_a_link():
     sandbox = Sandbox()
     full = sandbox.advance(0, ["split-n1-n2-n3-n4-ada-bob"] * STEPS_MAX)["link"]

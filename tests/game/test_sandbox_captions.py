@@ -37,6 +37,7 @@ def sandbox() -> Sandbox:
     return started
 
 
+@pytest.mark.long
 def test_the_first_election() -> None:
     assert captions(watch(Sandbox(), 8)) == [
         "Five Raft servers have no leader. The first to time out starts an election.",
@@ -47,6 +48,7 @@ def test_the_first_election() -> None:
     ]
 
 
+@pytest.mark.long
 def test_a_crashed_leader_is_replaced() -> None:
     sandbox = Sandbox()
     watch(sandbox, 6)
@@ -77,6 +79,7 @@ def test_a_minority_can_neither_elect_nor_commit(sandbox: Sandbox) -> None:
     assert captions(watch(sandbox, 3, "crash-n4", "crash-n5"))[-1] == "No server is running."
 
 
+@pytest.mark.long
 def test_an_old_leader_is_part_of_the_story_until_it_steps_down(sandbox: Sandbox) -> None:
     story = captions(watch(sandbox, 16, "split-n4-ada-bob", "read-n4"))
     assert "Bob gives up, because no leader with a majority has answered his read in time." in story

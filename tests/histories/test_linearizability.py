@@ -298,6 +298,7 @@ def test_an_obvious_violation_in_one_part_ends_the_search_of_a_hard_part() -> No
         assert verdict.states < 10_000
 
 
+@pytest.mark.long
 def test_a_violation_is_proven_without_going_back_to_the_start() -> None:
     history = recorded(1, operations=6000, clients=5, keys=1)
     verdict = check_linearizability(made_stale(history, 0.9))

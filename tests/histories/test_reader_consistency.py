@@ -127,6 +127,7 @@ def respelled(seed, order, numbering):
     return write
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["by time-none", "by time-lines"])
 @pytest.mark.parametrize("numbering", ["none", "lines", "per file"])
 @pytest.mark.parametrize("order", ORDERS)

@@ -209,6 +209,7 @@ def subsets() -> Iterator[tuple[str, ...]]:
         yield tuple(g for i, g in enumerate(GUARANTEES) if mask >> i & 1)
 
 
+@pytest.mark.long
 def test_it_agrees_with_an_oracle_that_tries_every_order_of_versions() -> None:
     tally: Tally[tuple[str, ...]] = Tally()
 

@@ -81,6 +81,7 @@ def until(history, end_ms):
     ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_relaxed_early", [False, True])
 @pytest.mark.parametrize("name", OBJECTS)
 def test_pruning_agrees_with_trying_every_order(name, is_relaxed_early, monkeypatch):
@@ -116,6 +117,7 @@ def test_every_excerpt_of_a_linearizable_history_is_linearizable(name, monkeypat
     assert shorter > 10
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("unknown", [0.05, 0.2])
 @pytest.mark.parametrize("values", [None, 5])
 def test_timeouts_add_few_states(values, unknown):

@@ -181,6 +181,7 @@ def test_an_interview_shows_the_cause_and_folds_the_fix():
     assert "local_fallback" in as_text(causes)
 
 
+@pytest.mark.long
 def test_stale_reads_after_an_asynchronous_failover_are_blamed_on_the_missing_writes():
     challenge = interview.challenge("region-loss")
     users = Users(attempts=4, timeout_ms=500)
@@ -192,6 +193,7 @@ def test_stale_reads_after_an_asynchronous_failover_are_blamed_on_the_missing_wr
     assert "had become the primary without this write" in stale.trace().meta["captions"][-1][1]
 
 
+@pytest.mark.long
 def test_the_advice_for_a_busy_database_risks_no_stale_reads():
     card = Design(Users(3_000), AppServers(8), Database()).run(seconds=1)
     (cause,) = causes_of(card, ["p99_ms"])
@@ -219,6 +221,7 @@ def test_no_cause_names_a_setting_in_its_first_sentence():
     assert [text for text in texts if re.search("[`=]", split_causes([text])[0])] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", DESIGN_CHALLENGES)
 def test_the_first_failure_has_no_setting_to_paste(name):
     challenge, variables = interview.challenge(name), {}
@@ -229,6 +232,7 @@ def test_the_first_failure_has_no_setting_to_paste(name):
         assert not re.search("[`=]", " ".join(text for _, text in card.advice()))
 
 
+@pytest.mark.long
 def test_a_synchronous_standby_is_told_about_split_brain_and_cap_before_any_setting():
     database = Database(replicas=2, replication="sync")
     users = Users(attempts=4, timeout_ms=500)

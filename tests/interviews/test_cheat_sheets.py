@@ -35,6 +35,7 @@ def test_a_bad_topic_or_file_name_is_reported(tmp_path):
         interview.cheat_sheets().save(tmp_path / "missing" / "sheets.html")
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_each_sheet_prints_on_one_page(tmp_path):
     path = interview.cheat_sheets().save(tmp_path / "sheets.html")

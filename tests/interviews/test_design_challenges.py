@@ -113,6 +113,7 @@ def test_a_solution_passes_on_every_seed_and_is_saved(name, label, monkeypatch):
     assert "1 of 6 solved" in progress()._repr_mimebundle_()["text/html"]
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["payments-doing nothing", "news-feed-made-up posts"])
 @pytest.mark.parametrize(
     ("name", "label"),
@@ -339,6 +340,7 @@ SLOW_RULES = (
 )
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["a slow rebalancing"])
 @pytest.mark.parametrize(
     "case", [pytest.param(c, marks=pytest.mark.extra if c in SLOW_RULES else ()) for c in RULES]

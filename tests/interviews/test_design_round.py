@@ -205,6 +205,7 @@ def test_exploring_after_a_pass_does_not_add_attempts(passed, expected):
     assert _describe_attempts(passed) == expected
 
 
+@pytest.mark.long
 def test_a_crash_is_no_trade_off_if_its_cause_fails_the_main_run_too():
     code = empty_page_of(challenge := CHALLENGES["region-loss"])
     parts = "Users(attempts=3), AppServers(2), Database(replicas=2, replication='raft')"

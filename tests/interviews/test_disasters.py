@@ -77,6 +77,7 @@ def deserved_failures(apps, replicas, replication, backups):
     return {name for name, is_passed in passes.items() if not is_passed}
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["abc-a-async-A"])
 @pytest.mark.parametrize(("apps", "replicas", "replication", "backups"), [*TELLING, *OTHERS])
 def test_a_placement_fails_exactly_the_disasters_that_it_should(

@@ -141,11 +141,13 @@ def click_around(code, clicks, seed=0):
     return refusals
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("style", STYLES)
 def test_a_click_changes_only_what_was_clicked(style):
     assert len(click_around(STYLES[style], 20)) < 10
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", design_challenges())
 def test_a_challenge_accepts_the_controls_that_it_offers(name):
     refusals = click_around(sketch_of(design_challenges()[name]), 15)

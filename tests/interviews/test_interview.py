@@ -34,6 +34,7 @@ def text_with_answers(solution):
 # ---- the questions -------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_every_question_has_a_lab_and_answer_points_and_any_experiment_can_be_shown():
     labs = {
         path.name[:2]: text_with_answers(path).lower() for path in ROOT.glob("solutions/*/*.ipynb")

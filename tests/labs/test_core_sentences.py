@@ -183,6 +183,7 @@ def test_the_split_brain_replay_counts_the_damage():
     assert sold - {*orders_in(split, "n2")}
 
 
+@pytest.mark.long
 def test_the_table_and_the_chart_of_flapping_agree():
     """With this seed, the manager also reappoints a primary, and promotions are at their fewest."""
     outcome = run_experiment("failover-flapping", engine="sim", seed=4, quiet=True)
@@ -195,6 +196,7 @@ def test_the_table_and_the_chart_of_flapping_agree():
 # --- Lab 09 ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("partition_ms", [500, 1200, 1500])
 def test_the_answers_after_healing_name_the_two_primaries(partition_ms):
     lab = Reader("09")
@@ -212,6 +214,7 @@ def test_the_answers_after_healing_name_the_two_primaries(partition_ms):
 # --- Lab 14 ---
 
 
+@pytest.mark.long
 def test_the_promises_for_a_reused_ballot_are_duplicates_from_before_the_crash():
     search = lab_at("14", "class ForgetfulProposer").search
     trace, chapters = search.trace, show(search, chapters=captions("14/reuse")).chapters

@@ -97,6 +97,7 @@ def test_a_timeout_can_be_too_long_or_too_short(lab):
     lab.says("a very short one discards good work", "running workers dead" in short.cause)
 
 
+@pytest.mark.long
 def test_the_straggler_keeps_its_task_until_it_has_a_backup(lab):
     with pytest.raises(NoResult, match="slowdown=10"):
         questions.slow_worker(lab.cell("slowdown=1,"))
@@ -115,6 +116,7 @@ def test_an_attempt_starts_no_processes(monkeypatch):
     assert deadline.final().full_trace.meta["engine"] == "sim"
 
 
+@pytest.mark.long
 def test_the_puzzle_shows_the_total_and_says_when_it_is_lost():
     exercise = find_exercise("07/retry")
     game = OwnPuzzle(exercise, AddsWhatComes, find_attack(exercise, AddsWhatComes, search_s=60))

@@ -90,6 +90,7 @@ def test_the_evidence_leads_to_the_fix(name, seed):
     assert name in progress.latest_values("passed")
 
 
+@pytest.mark.long
 def test_two_wrong_changes_end_the_attempt_and_the_next_has_another_fault():
     run = watch_traffic(FIRST)
     machine, change = diagnose(run)
@@ -175,6 +176,7 @@ def test_the_optional_sections_say_what_their_runs_show():
     )
 
 
+@pytest.mark.long
 def test_a_replay_reports_a_rule_that_misses_the_fault():
     assert "never fires" in on_call.replay_alert(HighCpu, watch_traffic(FIRST)).summary
     with pytest.raises(ScenarioError, match="your rule's class"):

@@ -85,6 +85,7 @@ def test_the_seat_is_sold_once_only_if_the_last_server_has_a_copy():
     assert kinds == {(True, 1), (False, 1), (False, 2)}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("change", "cause"),
     [

@@ -211,6 +211,7 @@ def test_losing_the_disk_loses_all_fields(opened: Opened, path: Path) -> None:
 tuples = st.lists(st.integers(0, 3), max_size=6).map(tuple)
 
 
+@pytest.mark.long
 @given(st.lists(tuples, min_size=2, max_size=5), st.data())
 def test_any_changes_of_a_tuple_are_read_back_with_one_item_damaged(
     values: list[tuple[int, ...]], data: st.DataObject

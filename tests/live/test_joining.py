@@ -52,6 +52,7 @@ class Member(Caller):
         self.send(WORLD, Returned("ok", self.directory.members[-1:]))
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_a_later_server_or_cluster_needs_memory_too(monkeypatch):
     with Cluster([Member("n1")], engine="live") as cluster:

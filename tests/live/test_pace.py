@@ -47,6 +47,7 @@ def advance(cluster, ms):
     control_of(cluster).pacer.move_to(end_ms)
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_a_held_clock_moves_although_processes_are_paused_killed_or_busy(tmp_path):
     names = ("n1", "n2", "n3", "n4")
@@ -72,6 +73,7 @@ def test_a_held_clock_moves_although_processes_are_paused_killed_or_busy(tmp_pat
         cluster.run_until(lambda: cluster.state("n3")["beats"] > 0)
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_an_operation_waits_in_cluster_time_and_some_moments_cannot_be_resumed():
     network = Network(delay_ms=(5, 5))

@@ -849,6 +849,7 @@ with LiveCluster(counters(1, wait_for=0), address=sys.argv[1]) as cluster:
 """
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_a_running_ray_is_reused_and_listens_only_on_loopback() -> None:
     import ray

@@ -162,6 +162,7 @@ def test_timeouts_give_one_warning_and_are_counted_by_fault(is_partitioned):
     assert f"Timeouts 20{': 20 during a network partition' * is_partitioned} " in text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "heading", "reason"),
     [

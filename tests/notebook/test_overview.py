@@ -102,6 +102,7 @@ def test_the_map_counts_every_exercise_and_challenge():
         assert {*lab_tasks.tasks_in(lab.number)} == defined
 
 
+@pytest.mark.long
 def test_the_map_in_a_lab_leads_to_another_lab(copy):
     work_on("15")
     assert ">Start lab 16: " in shown()

@@ -313,6 +313,7 @@ def test_a_vote_that_was_not_recorded_is_blamed_when_it_is_repeated():
     assert sum(line.startswith("def ") for line in game.finding.lines) == 1
 
 
+@pytest.mark.long
 def test_every_line_that_changed_the_wrong_field_is_quoted():
     class AlwaysTruncates(Raft):
         def merge_entries(self, prev, entries):
@@ -325,6 +326,7 @@ def test_every_line_that_changed_the_wrong_field_is_quoted():
     assert "self.truncate(prev)" in game.finding.lines[1]
 
 
+@pytest.mark.long
 def test_a_careless_witness_is_told_which_order_was_missing():
     class IgnoresLogs(Witness):
         def on_claim(self, src, m):
@@ -338,6 +340,7 @@ def test_a_careless_witness_is_told_which_order_was_missing():
     assert "although n2 lacked Ada's order" in game.position()["explanation"]
 
 
+@pytest.mark.long
 def test_a_step_that_trips_an_assertion_is_described_as_far_as_it_ran():
     class StaysLeader(Raft):
         def handle_higher_term(self, term):
@@ -351,6 +354,7 @@ def test_a_step_that_trips_an_assertion_is_described_as_far_as_it_ran():
     assert len(game.finding.lines) == 3
 
 
+@pytest.mark.long
 def test_blame_and_repair_show_the_move_that_differs_not_the_one_that_sets_a_private_field():
     class ReusesKeys(Shop):
         def pay(self, amount):

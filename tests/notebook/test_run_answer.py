@@ -128,6 +128,7 @@ def test_operations_repeat_if_the_demo_has_an_interval(monkeypatch):
     assert sum(operation.outcome == "ok" for operation in cluster.history) > 3
 
 
+@pytest.mark.long
 def test_every_demo_runs_its_exercises_solution():
     notebooks = "".join(path.read_text("utf-8") for path in ROOT.glob("solutions/*/*.ipynb"))
     for name, exercise in exercises().items():

@@ -233,6 +233,7 @@ def test_a_released_lab_lacks_the_answers_that_its_author_clicked():
     assert "linearizable" not in json.dumps(release({"cells": [cell]}))
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("cell")
 def test_the_grader_reads_clicked_answers_and_never_guesses_that_there_were_none(tmp_path, capsys):
     def output(html):

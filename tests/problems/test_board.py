@@ -46,6 +46,7 @@ def test_the_same_entries_are_safe_as_in_a_forward_search(size, count):
         assert read_position("raft", logs).safe == brute_force.safe_counts(logs, 4), logs
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("size", "ballots"), [(3, 2), *[(3, 5), (4, 3), (5, 3)] * THOROUGH])
 def test_the_same_votes_can_occur_as_in_a_forward_search(size, ballots):
     reachable, numbers = brute_force.reachable_votes(size, ballots, "XY"), range(ballots + 1)
@@ -259,6 +260,7 @@ ROW_FORMATS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("join", ROW_FORMATS.values(), ids=ROW_FORMATS)
 @pytest.mark.parametrize("names", ["1 2 3", "0 1 2", "3 1 2", "1 2 4", "11 12 13"])
 @pytest.mark.parametrize("logs", [("1 1 2", "1 1", "1"), ("5 5", "5 6", "5"), ("4", "4", "")])

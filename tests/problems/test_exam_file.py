@@ -68,6 +68,7 @@ def test_the_paper_has_the_points_and_questions_and_only_the_key_has_the_marking
     assert all(text in key and text not in paper for text in ("It&#x27;s", "STONITH"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("source", [["--from", "exam.toml"], ["--seed=old", "--topics", "quorums"]])
 def test_the_file_in_an_exams_folder_writes_the_same_exam(tmp_path, monkeypatch, source):
     monkeypatch.chdir(tmp_path)

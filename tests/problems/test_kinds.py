@@ -36,6 +36,7 @@ def confirm(kind, problem):
     assert ET.fromstring(problem.figure.svg()).get("aria-label")
 
 
+@pytest.mark.long
 @EVERY_KIND
 def test_a_problem_of_each_difficulty_has_the_answer_that_another_method_finds(kind):
     for difficulty in range(3):

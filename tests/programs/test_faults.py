@@ -44,6 +44,7 @@ def set_links(nodes, **conditions):
     nodes.cluster.link("n2", "n1", **conditions)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(scaled(6)))
 def test_a_stream_arrives_in_order_and_exactly_once(seed):
     nodes = Nodes(__name__, seed)

@@ -112,6 +112,7 @@ def test_a_liveness_violation_needs_the_whole_run():
     assert (shrunk.property, shrunk.schedule) == ("Never", [])
 
 
+@pytest.mark.long
 def test_ctrl_c_returns_the_best_run_so_far():
     def interrupt(_):
         raise KeyboardInterrupt

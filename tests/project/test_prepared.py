@@ -99,6 +99,7 @@ def test_a_counterexample_from_a_prepared_state_is_played_and_shrunk(tmp_path):
     assert failure.diagnose().steps
 
 
+@pytest.mark.long
 def test_a_model_check_that_checks_nothing_fails(edited):
     folder = edited("raft.py", '        self.role = "candidate"\n', "        return\n")
     assert "checked nothing" in first_failure(folder, "3/prepared_model_check").failure

@@ -44,6 +44,7 @@ def failed(message, **fields):
     return ProjectResult("6/fuzz", False, 0, 2, message, **fields)
 
 
+@pytest.mark.long
 def test_a_restart_that_loses_data_is_shown_first(edited):
     folder = edited("single_server.py", "Timer, durable", "Timer, volatile as durable")
     diagnosis = diagnosed(folder, "2/data_survives")
@@ -119,6 +120,7 @@ def test_a_correct_run_with_faults_has_no_wrong_step(tmp_path, variant):
     assert not [c for c in log_clues(steps, runner.nodes(1), is_consensus=True) if c.is_wrong]
 
 
+@pytest.mark.long
 def test_the_page_shows_the_code_as_text_and_the_voter_in_its_table(explained, tmp_path):
     line = 'self.role = "follower"\n'
     edit = f"{line}        self.voted_for = None if '<b>' else 0\n"
@@ -128,6 +130,7 @@ def test_the_page_shows_the_code_as_text_and_the_voter_in_its_table(explained, t
     assert "voted_for" in _finding(found, found.trace).state[found.step().node]
 
 
+@pytest.mark.long
 def test_an_unmet_expectation_gets_the_code_and_the_actions_of_the_test(edited):
     folder = edited("raft.py", "return 2 * sum(", "return 4 * sum(")
     found = diagnosed(folder, "3/minority_cannot_elect")

@@ -72,6 +72,7 @@ def test_a_mistake_fails_the_test_that_is_meant_for_it(edited, name, edit, expec
     assert expected in first_failure(edited(*edit), name)
 
 
+@pytest.mark.long
 def test_raft_as_in_figure_2_passes_without_a_no_op(edited):
     folder = edited("raft.py", "self.propose(None)", "self.on_heartbeat(Heartbeat())")
     test, system = prepared(folder, "4/follower_catches_up")
@@ -86,6 +87,7 @@ ECHOES_END = {  # a shortened batch makes this leader believe that all of it has
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_rule", [True, False])
 @pytest.mark.parametrize(
     ("batch", "edits", "seed"),
@@ -106,6 +108,7 @@ def test_figure_8_needs_the_commit_rule_with_large_batches(edited, batch, edits,
     assert not has_rule or run_seed(test, system, 1).ok
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", ["paxos", "vr"])
 def test_figure_8_lets_other_protocols_commit_old_entries(tmp_path, variant):
     assert run_seed(*prepared(copy_solution(tmp_path, variant=variant), "5/figure_8"), 0).ok
@@ -130,6 +133,7 @@ def test_a_model_check_that_never_elects_a_leader_says_that_it_checked_nothing(e
     assert "checked nothing" in run_seed(*prepared(folder, "3/model_check"), seed=0).summary
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("source", "expected"),
     [

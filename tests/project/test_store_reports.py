@@ -57,6 +57,7 @@ def test_a_report_shows_the_damage_and_the_faulty_line(tmp_path, bug_name, name,
     assert locate(bug, report) == "among facts"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("log", LOGS)
 def test_a_field_that_a_snapshot_lacks_is_named_on_any_log(tmp_path, log):
     store_on(log, tmp_path, ("tuple(self.sessions.items())", "()"), ("sessions", "log_of_replies"))
@@ -68,6 +69,7 @@ def test_a_field_that_a_snapshot_lacks_is_named_on_any_log(tmp_path, log):
     assert "applies entry" in page
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("log", LOGS)
 def test_correct_stores_do_not_differ_after_restarts_and_snapshots(tmp_path, log):
     (test,) = find_tests("7/interrupted_recovery")
@@ -79,6 +81,7 @@ def test_correct_stores_do_not_differ_after_restarts_and_snapshots(tmp_path, log
     assert history.divergence() is None
 
 
+@pytest.mark.long
 def test_a_stall_above_the_log_shows_the_code_and_the_state_of_the_store(edited):
     line = "    def apply(self, command):\n"
     ignores = f"{line}        if getattr(command, 'serial', 0) > 2:\n            return\n"
@@ -98,6 +101,7 @@ def test_an_exception_in_apply_is_shown_with_its_command(edited):
     assert fact == "  This raises the exception."
 
 
+@pytest.mark.long
 def test_a_store_in_an_ordinary_object_is_shown_by_its_parts(tmp_path):
     table = "class Table:\n    def __init__(self):\n        self.rows = {}\n\n\nclass KVServer"
     store_on(

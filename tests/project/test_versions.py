@@ -53,6 +53,7 @@ def test_version_1_keeps_its_public_and_secret_seeds():
     assert digest([(seeds_of(t), seeds_of(t, secret="fall")) for t in version(1)]) == "af912cc5194d"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

@@ -211,6 +211,7 @@ def test_the_measured_messages_match_the_formulas(f):
     assert count_messages("PBFT", f) == (n, 1 + (n - 1) + (n - 1) ** 2 + n * (n - 1) + n, 5)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["oral-generals", "signed-generals", "pbft"])
 def test_fuzzing_finds_no_violation(name):
     seeds = range(40 if THOROUGH else 1)

@@ -31,6 +31,7 @@ from tools.queueing import ERRORS_MAX, SYSTEMS, System, compare
 NO_DELAY = Network(delay_ms=(0.0, 0.0))
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["one server (M/M/1)"])
 @pytest.mark.parametrize("system", SYSTEMS[:3], ids=lambda system: system.name)
 def test_measured_response_times_match_queueing_theory(system: System) -> None:

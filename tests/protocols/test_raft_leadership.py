@@ -271,6 +271,7 @@ TAKES_OVER = sometimes(
 )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("raft", "size", "term", "happens", "timers", "invoke", "states"),
     [

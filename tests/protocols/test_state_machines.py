@@ -143,6 +143,7 @@ def workload(serial):
     ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("servers", "properties"),
     [

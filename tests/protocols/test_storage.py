@@ -127,6 +127,7 @@ def test_the_loss_formula_is_exact_for_one_copyset():
     assert loss_probability(servers=5, failed=2, copysets=10) == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("placement", ["random", "rack-aware", "copysets"])
 def test_the_measured_loss_is_close_to_the_formula(placement):
     plot = data_loss(placement, 1000)

@@ -17,6 +17,7 @@ def test_postgres_gives_the_published_result_and_the_simulated_errors(scenario, 
     assert hermitage.run(scenario, level, "postgres") == hermitage.run(scenario, level, "sim")
 
 
+@pytest.mark.long
 def test_a_deadlock_aborts_one_session():
     hermitage.run(hermitage.deadlock, "read committed", "postgres")
 

@@ -302,6 +302,7 @@ TOO_MANY = ticking(always("Few")(lambda state: state.nodes[0].ticks < 210))
 TOO_LATE = ticking(TimedInvariant("Few", "always", lambda state: state.nodes[0].ticks < 210))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["NEVER_ENDS", "TOO_MANY", "TOO_LATE"])
 def test_full_prints_every_step_and_one_report(name, capsys, type_into_pdb):
     model = globals()[name]
@@ -343,6 +344,7 @@ def long_workload(every_ms):
     return Model(lambda: [LosesSeventeen("s")], clients=[client], spec=KeyValue())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("every_ms", [0, 5])
 def test_early_operations_of_a_workload_are_removed(every_ms):
     model = long_workload(every_ms)

@@ -193,6 +193,7 @@ def test_a_lease_expires_by_the_clock_of_its_node():
     assert not figure(cluster.trace).get("period")
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["paxos", "sharding", "election", "kubernetes"])
 @pytest.mark.parametrize("scene", scenes.SCENES)
 def test_a_saved_trace_has_its_figures_without_the_classes(scene, tmp_path):

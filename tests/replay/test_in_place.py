@@ -48,6 +48,7 @@ def test_a_replay_and_its_figures_are_the_same_as_with_copies(run, copying):
     assert figures(trace) == copying(lambda: figures(trace))
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["no write"])
 @pytest.mark.parametrize("mistake", ["another value", "an extra key", "no write", "an exception"])
 def test_a_large_node_that_diverges_is_reported_with_its_last_correct_state(mistake, copying):
@@ -75,6 +76,7 @@ def test_a_large_node_that_diverges_is_reported_with_its_last_correct_state(mist
     assert drawn == copying(lambda: figures(trace))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("work", [lambda trace: replay(trace, trace.nodes), figures])
 def test_a_large_node_is_rarely_copied(work, monkeypatch):
     trace, copied, copy = compacting_raft().trace, [], Node.copy

@@ -133,6 +133,7 @@ def test_placeholders_for_unknown_classes_agree() -> None:
     assert replay(read, [Echo("e1", friend="e2"), Echo("e2", friend="e1")]).ok
 
 
+@pytest.mark.long
 def test_model_checker_traces_agree() -> None:
     worlds: list[tuple[list[Node], dict[str, Any]]] = [
         (dueling_proposers(Acceptor), {"invoke": [("p1", Propose("x"))], "goal": chosen}),

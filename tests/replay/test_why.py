@@ -420,6 +420,7 @@ def test_the_first_question_after_a_recovery_is_about_the_orders():
     assert first_answer(shop.trace).startswith("Bob's order for seat 7 survived the crash")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", [lambda: Raft.group(3), Witnessed.with_witness])
 @pytest.mark.parametrize("crashes", ["n1", "n2", "n1 n2", "n1 n2 n1 n2"])
 def test_a_commit_is_explained_by_the_step_that_first_made_it(protocol, crashes):

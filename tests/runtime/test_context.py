@@ -107,6 +107,7 @@ os.environ["IMPORTED"] = str(id(use))
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_edited", [False, True])
 def test_a_module_is_copied_only_if_its_code_has_changed(notebook, is_edited):
     notebook.patch.setenv("IMPORTED", "")

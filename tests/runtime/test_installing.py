@@ -96,6 +96,7 @@ def test_the_doctor_tells_a_clone_to_use_make(installed_with, monkeypatch, tmp_p
     ]
 
 
+@pytest.mark.long
 def test_nothing_installs_clusterlab_by_its_name():
     by_name = re.compile(
         r"""clusterlab\[\w|(?:pipx? install|uv add|tool install|uvx)(?: -\S+)* ["']?clusterlab\b"""

@@ -29,6 +29,7 @@ EFFORTS = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("effort", EFFORTS)
 @pytest.mark.parametrize("name", ALGORITHMS)
 def test_the_algorithm_holds_under_its_own_assumptions(name, effort, command):

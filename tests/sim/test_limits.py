@@ -57,6 +57,7 @@ def test_messages_in_flight_count_even_if_they_are_not_recorded():
         Cluster([Flood("n1")], engine="sim", record=False).run(DAY_MS)
 
 
+@pytest.mark.long
 def test_events_that_are_not_kept_do_not_count():
     unrecorded, endless = (
         Cluster(Raft.group(3), engine="sim", record=False),

@@ -42,6 +42,7 @@ def test_crashed_nodes_are_named_with_a_restart_that_helps(five: BaseCluster) ->
     five.run_until_leader()
 
 
+@pytest.mark.long
 def test_partitions_and_pauses_are_named(five: BaseCluster) -> None:
     leader = five.leader() or ""
     here, *others = [node for node in five.servers if node != leader]

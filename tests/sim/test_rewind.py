@@ -139,6 +139,7 @@ def summary(sim):
     return sim.trace.digest(), sim.now_ms, states, sim.trace.meta, list(sim.history)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("kind", ["raft", "gossip", "hoarder", "unrecorded"])
 @pytest.mark.parametrize("has_checkpoints", [False, True])
@@ -254,6 +255,7 @@ def test_a_time_at_which_something_was_done_must_say_what_becomes_of_it(keep_act
     assert summary(sim) == summary(Cluster(Raft.group(3), engine="sim"))
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("dense_checkpoints")
 def test_a_short_rewind_repeats_only_a_few_steps(monkeypatch):
     sim, steps, handle = start("hoarder"), count(), world.handle_event
@@ -263,6 +265,7 @@ def test_a_short_rewind_repeats_only_a_few_steps(monkeypatch):
     assert next(steps) < 30 < len(sim.trace.of("fire")) // 10
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["raft", "hoarder"])
 def test_a_run_can_be_rewound_wherever_an_interrupt_cut_a_step_short(kind):
     def interrupt(frame, *_):

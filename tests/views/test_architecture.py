@@ -76,6 +76,7 @@ def test_a_new_load_takes_effect_at_once():
     assert 60 < Sample.total(run.recent(500)).sent < 100
 
 
+@pytest.mark.long
 def test_every_policy_that_is_offered_can_be_chosen_while_the_design_runs():
     run = watch_traffic(shop(policy="random"))
     for name in ("balancing", "on_write", "replication"):

@@ -122,6 +122,7 @@ def test_the_browser_gets_all_layouts_and_starts_with_the_requested_one() -> Non
 spots = st.tuples(st.integers(20, WIDTH - 20), st.integers(20, HEIGHT - 20))
 
 
+@pytest.mark.long
 @given(st.lists(spots, min_size=2, max_size=7, unique=True), st.data())
 def test_partition_lines_separate_the_sides_and_avoid_nodes(
     points: list[tuple[int, int]], data: st.DataObject

@@ -152,6 +152,7 @@ def test_a_label_does_not_repeat_the_promise_and_the_value_that_are_drawn():
     assert not [text for text in texts if "promised " in text or "epoch" in text]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_browser_shows_the_table_as_of_the_cursor(chromium):
     checker, game = SceneChecker(chromium), both_chosen(values=("Ada", MARKUP))

@@ -173,6 +173,7 @@ def test_clients_that_join_during_a_partition_are_placed_with_their_servers(show
         assert abs(across[client] - wall) > 100
 
 
+@pytest.mark.long
 def test_names_from_a_trace_are_text(show_page: Any) -> None:
     builder = TraceBuilder([HOSTILE, "n2", "n3"], clients=(f"c{HOSTILE}",))
     builder.set_state(HOSTILE, HOSTILE, 1, HOSTILE)
@@ -214,6 +215,7 @@ def test_the_theme_follows_the_system_or_jupyterlab(show_page: Any) -> None:
     assert seen() == ("rgb(17, 17, 17)", True)
 
 
+@pytest.mark.long
 def test_with_reduced_motion_nothing_moves(show_page: Any) -> None:
     screen = show_page(sample_run().trace, start="play", reduced_motion="reduce")
     assert screen.js("view.clock.playing") is False, "it does not start by itself"

@@ -151,6 +151,7 @@ def test_batches_errors_and_a_new_history_are_shown_and_announced(
     assert "20,005 older ones are left out" in screen.status
 
 
+@pytest.mark.long
 def test_real_servers_keep_running_while_the_user_looks_at_their_past(
     show_page: Any, builder: TraceBuilder
 ) -> None:

@@ -282,6 +282,7 @@ TALL = f"""<div class="jp-NotebookPanel"><div id="book" style="height: 300px; ov
 <script>addEventListener("load", () => {{ book.scrollTop = 2500; }});</script>"""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("goes_on", [False, True])
 def test_the_page_scrolls_back_to_a_new_view_unless_the_learner_has_moved_on(
     chromium: Any, tmp_path: Path, goes_on: bool

@@ -371,6 +371,7 @@ def live_screen(show_page, *, can_rewind):
     return show_page(trace, message=message, live=True, run="first", unfold=["details"])
 
 
+@pytest.mark.long
 def test_the_past_invites_only_a_click_that_works_and_waits_for_a_slow_rewind(show_page):
     builder = TraceBuilder()
     builder.at(10).add("n5", "pause")
@@ -403,6 +404,7 @@ def test_the_past_invites_only_a_click_that_works_and_waits_for_a_slow_rewind(sh
     expect(screen.page.get_by_text("isn't responding").first).to_be_visible()
 
 
+@pytest.mark.long
 def test_an_action_in_the_past_continues_from_there(show_page):
     screen = live_screen(show_page, can_rewind=True)
     note = screen.page.locator(".cl-past:visible")
@@ -432,6 +434,7 @@ def test_an_action_in_the_past_continues_from_there(show_page):
     expect(screen.node("c1")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_missed_click_shows_its_moment_and_a_deliberate_second_one_goes_back(show_page):
     screen = live_screen(show_page, can_rewind=True)
     screen.js("view.command({do: 'kill', node: 'n1'})")
@@ -447,6 +450,7 @@ def test_a_missed_click_shows_its_moment_and_a_deliberate_second_one_goes_back(s
     assert kills == [{"do": "kill", "node": "n1"}, {"do": "kill", "node": "n1", "from": moment}]
 
 
+@pytest.mark.long
 def test_real_servers_cannot_be_paused_and_their_past_can_only_be_viewed(show_page):
     screen = live_screen(show_page, can_rewind=False)
     screen.js("void (view.past.can_pace = false)")
@@ -476,6 +480,7 @@ def test_the_cursor_never_stops_in_the_middle_of_a_step(show_page, builder):
     assert screen.status == ""
 
 
+@pytest.mark.long
 def test_healing_is_announced_only_if_the_network_had_a_fault(show_page, builder):
     screen = show_page(builder.trace, live=True)
     for faults, expected in (([], ""), (["isolate"], "the network has healed")):

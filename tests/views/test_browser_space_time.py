@@ -133,6 +133,7 @@ def test_lost_late_and_duplicate_messages_look_different(show_page: Any) -> None
     assert {"1.5 4", "8 4"} <= set(dashes)
 
 
+@pytest.mark.long
 def test_lanes_show_roles_epochs_and_downtime(show_page: Any) -> None:
     builder = sample_run()
     builder.at(70).add("n4", "restart", disk="keep")
@@ -149,6 +150,7 @@ def test_lanes_show_roles_epochs_and_downtime(show_page: Any) -> None:
 # ---- its window ----------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_last_events_label_is_on_its_left_and_overlaps_no_others(show_page: Any) -> None:
     builder = TraceBuilder(("a", "b"))
     builder.at(2).add("a", "note", name="begun", data=None)
@@ -226,6 +228,7 @@ def test_the_visible_window_is_saved_as_svg(show_page: Any) -> None:
         assert (HOSTILE in words) is (action == "svg")
 
 
+@pytest.mark.long
 def test_a_message_is_a_line_from_send_to_delivery_in_print_too(show_page: Any) -> None:
     builder, sent = relay()
     screen = show_page(builder.trace)

@@ -339,6 +339,7 @@ def test_a_feed_sends_each_mark_once(fake) -> None:
     assert batches == [(0, ["First."]), (1, ["Second."])]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_counts_follow_the_cursor_and_lead_to_the_moment(show_page) -> None:
     screen = show_page(damaged().trace, unfold=[])

@@ -159,6 +159,7 @@ class Divider(Node):
         self.note("share", 1 / 0)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_an_exception_in_a_handler_stays_on_screen(show_page, recorder: MessageRecorder) -> None:
     cluster = Simulation([Divider("n1")])

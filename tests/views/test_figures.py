@@ -134,6 +134,7 @@ def test_only_the_current_arrows_are_drawn_and_roles_look_different(show_page):
         assert role_style(role, roles).color in body
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_partition_runs_between_the_rows(show_page):
     screen = show_page(scenes.cap())
@@ -161,6 +162,7 @@ def test_a_primary_has_a_crown_and_an_api_server_has_none(show_page):
     assert show_page(scenes.kubernetes()).page.locator(".cl-crown:visible").count() == 0
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_markup_in_a_figure_stays_text(show_page):
     screen = show_page(Simulation([Hostile("a"), Hostile("b")]).trace)
@@ -168,6 +170,7 @@ def test_markup_in_a_figure_stays_text(show_page):
     assert screen.page.locator(".cl-stage b").count() == 0
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["lease"])
 @pytest.mark.browser
 @pytest.mark.parametrize("scene", [scenes.raft, scenes.kubernetes, scenes.all_reduce, scenes.lease])

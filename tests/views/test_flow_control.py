@@ -187,6 +187,7 @@ def test_the_slowest_page_sets_the_pace_until_it_is_gone(leave: Callable[..., No
     assert kernel.is_at_full_speed()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_real_view_acknowledges_the_same_batches_as_the_model(show_page: Any) -> None:
     kernel = Kernel(page := Page(HEALTHY))

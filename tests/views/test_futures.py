@@ -44,6 +44,7 @@ def shown_clock(view):
     return [one["playback"] for one in view.outbox if "playback" in one][-1]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_futures_in_separate_cells_start_together_and_last_as_long_as_they_are_run(playing, engine):
     view = playing(engine)
@@ -66,6 +67,7 @@ def test_futures_in_separate_cells_start_together_and_last_as_long_as_they_are_r
         assert len(kept) == length
 
 
+@pytest.mark.long
 def test_a_watched_future_is_the_same_as_an_unwatched_one(monkeypatch):
     def future():
         cluster.put("x", 1)
@@ -89,6 +91,7 @@ def resume_when_waiting(view):
     view.do("release_clock")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_only_resume_without_a_waiting_cell_lets_the_clock_run_by_itself(playing, engine):
     view = playing(engine)
@@ -111,6 +114,7 @@ def test_only_resume_without_a_waiting_cell_lets_the_clock_run_by_itself(playing
     assert not shown_clock(view)["paused"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_failed_rewind_and_a_rewind_in_the_view_leave_the_clock_running(
     playing, engine, monkeypatch

@@ -58,6 +58,7 @@ def test_the_browser_leaves_out_the_same_details(chromium):
     checker.tab.close()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_saved_page_leaves_out_the_same_details(chromium, tmp_path):
     hide, _, expected = CASES[2]

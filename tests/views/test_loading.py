@@ -119,6 +119,7 @@ def check_against_one_pass(trace, every):
     return changes
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["raft", "swim", "from a file"])
 @pytest.mark.parametrize("name", RUNS)
 def test_the_state_table_is_the_same_from_a_checkpoint(name):
@@ -173,6 +174,7 @@ class Kernel:
         return past | answer["captions"], records, figures
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=["raft", "diverging"])
 @pytest.mark.parametrize("name", RUNS)
 def test_the_batches_add_up_to_the_whole_run_without_a_thread(name, monkeypatch):
@@ -247,6 +249,7 @@ def test_a_jump_ahead_of_the_batches_ends_in_the_same_frame_as_in_a_saved_page(s
     assert screen.sent == []
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_chapter_opens_once_it_has_arrived_and_a_closed_view_asks_for_nothing(show_page):
     trace = trace_of("raft")

@@ -62,11 +62,13 @@ def test_a_stuck_entry_stays_in_view_above_the_entry_that_replaces_it(view, size
     assert ["⋯"] in [shape["texts"] for shape in shapes(".cl-is-text")]
 
 
+@pytest.mark.long
 def test_the_static_view_keeps_the_stuck_entry_too():
     index, value = stuck_entry(minority())
     assert {str(index), value, "no-op", "⋯"} <= set(static_texts(minority()))
 
 
+@pytest.mark.long
 @pytest.mark.browser
 @pytest.mark.parametrize("size", [SIDE_PANEL, WIDE_CELL])
 def test_each_log_is_beside_its_server_and_the_leader_leaves_a_lane_for_messages(view, size):
@@ -79,6 +81,7 @@ def test_each_log_is_beside_its_server_and_the_leader_leaves_a_lane_for_messages
         assert (nearest["node"], nearest["right"] < cell["left"]) == (cell["node"], True)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_each_follower_has_the_indexes_that_its_leader_keeps(view):
     trace = scenes.raft()
@@ -108,6 +111,7 @@ def test_an_overwritten_entry_is_still_legible(view, size):
     assert label in static_texts(scenes.raft())
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_an_order_that_was_discarded_and_then_committed_is_shown_as_committed(view):
     cluster = Simulation(Raft.group(3))
@@ -130,6 +134,7 @@ def test_an_order_that_was_discarded_and_then_committed_is_shown_as_committed(vi
     assert any("#2 Ada" in cell["texts"] for cell in view(cluster.trace)(".cl-is-solid[data-of]"))
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_each_writer_has_its_own_color_and_shape(view):
     marks = view(minority())(".cl-is-writer")

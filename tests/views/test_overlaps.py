@@ -107,6 +107,7 @@ def test_nothing_overlaps_a_label(checker: SceneChecker) -> None:
     assert not found, "\n".join(f"{name}: {problems}" for name, problems in found.items())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("style", "problem"),
     [
@@ -212,6 +213,7 @@ def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any)
     assert any("is cut short" in text for text in checker.look()[1])
 
 
+@pytest.mark.long
 @pytest.mark.extra(except_for=[".clusterlab"])
 @pytest.mark.parametrize(
     ("style", "problem"),

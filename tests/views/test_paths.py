@@ -39,6 +39,7 @@ def test_anything_but_a_chain_of_events_is_refused():
             show(trace, path=wrong)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_diagram_opens_on_the_path_and_labels_it(show_page):
     trace, path = path_of_write(1)

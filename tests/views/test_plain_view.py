@@ -42,6 +42,7 @@ def test_the_seats_agree_with_the_customers_history_and_the_servers_data(show_pa
     assert states == {"", "twice", "lost"}
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_client_says_what_happened_to_its_operation(show_page):
     cases = {
@@ -73,6 +74,7 @@ def test_a_client_says_what_happened_to_its_operation(show_page):
     assert texts(screen, ".cl-stakes strong") == ["Ada + Eve"]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_message_to_a_crashed_process_does_not_delay_the_events_after_it(show_page, builder):
     """The live engine records such a loss at once, with the time at which the message is due."""
@@ -110,6 +112,7 @@ def test_details_adds_the_legend_and_the_other_buttons_and_is_remembered(show_pa
         assert extras.count() == count
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_after_one_partition_line_a_click_kills_again(show_page, builder):
     screen = show_page(builder.trace, live=True, unfold=[])
@@ -149,6 +152,7 @@ def test_partition_says_what_to_do_and_takes_clicks_or_keys(show_page, builder):
     assert screen.sent == 2 * [{"do": "partition", "groups": [["n1", "n2"], ["n3", "n4", "n5"]]}]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_mark_explains_itself_to_the_pointer_and_a_node_to_the_keyboard(show_page):
     screen = show_page(scenes.raft(), unfold=[])
@@ -161,6 +165,7 @@ def test_a_mark_explains_itself_to_the_pointer_and_a_node_to_the_keyboard(show_p
     assert re.match(r"Entry \d+ from term \d, z=5: uncommitted", tip)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_nodes_stay_in_their_rows_while_a_live_run_fills_its_logs_and_does_damage(show_page):
     trace = scenes.failover().trace
@@ -206,6 +211,7 @@ ASK_AND_MEASURE = """async () => {
 }"""
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_full_screen_enlarges_the_view_and_asking_moves_nothing_there_or_in_a_page(show_page):
     trace = sample_run().trace

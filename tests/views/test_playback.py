@@ -104,6 +104,7 @@ def settled_raft(watched, engine="sim", size=5):
     raise AssertionError("Step keeps stopping at heartbeats.")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_clicks_hit_the_moment_on_the_screen_and_the_past_can_be_changed(watched, engine):
     view = settled_raft(watched, engine)
@@ -200,6 +201,7 @@ def test_a_late_click_is_refused_where_the_past_cannot_be_changed(watched):
     assert (view.reply, view.cluster.health(leader)) == (TOO_LATE, "up")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_the_view_says_what_going_back_has_discarded(watched, engine):
     view = settled_raft(watched, engine, size=3)
@@ -219,6 +221,7 @@ def test_the_view_says_what_going_back_has_discarded(watched, engine):
     assert past["has_processes"] == (engine == "live")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_the_saved_picture_follows_a_rewind(watched, displayed, engine):
     view = settled_raft(watched, engine, size=3)
@@ -232,6 +235,7 @@ def test_the_saved_picture_follows_a_rewind(watched, displayed, engine):
     assert "n1 is down" not in view.widget._fallback._update[0]["text/html"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_rewind_waits_for_the_view_to_finish_moving_the_clock(watched, engine, monkeypatch):
     view = watched(Raft.group(3), engine)
@@ -430,6 +434,7 @@ def test_a_request_fails_over_after_one_was_sent_to_a_particular_node(watched):
     assert view.until("appends #2 Bob") != leader
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_controls_and_the_captions_in_a_browser(watched, show_page):
     view = settled_raft(watched, size=3)

@@ -16,6 +16,7 @@ LABELS = st.lists(st.text("ab1=…~", max_size=14), max_size=12)
 CASES = st.tuples(LABELS, st.integers(3, 8))
 
 
+@pytest.mark.long
 @given(CASES)
 def test_different_labels_stay_different_and_fit(case):
     labels, length = case
@@ -45,6 +46,7 @@ def test_what_distinguishes_the_labels_is_kept(labels, length, expected):
     assert [short[label] for label in labels] == expected
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_browser_shortens_labels_in_the_same_way(chromium):
     cases = [(["commander", "lieutenant2", "chunk-server"], 6), (["airline", "airport"], 6)]

@@ -110,6 +110,7 @@ def test_a_node_shows_the_pid_that_it_had_at_the_moment_on_display(show_page, bu
     assert "PID" not in tags.text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_pids_are_a_detail_that_can_be_revealed(show_page, builder):
     hidden = Hidden.of("details")

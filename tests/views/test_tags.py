@@ -96,6 +96,7 @@ def sends(trace, name):
     return [event for event in trace.of("send") if type(event.data["msg"]).__name__ == name]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_new_leader_is_shown_with_the_votes_that_have_arrived(show_page):
     cluster, leader = simulate(Raft.group(5))
@@ -109,6 +110,7 @@ def test_a_new_leader_is_shown_with_the_votes_that_have_arrived(show_page):
     assert "VoteReply" in screen.page.locator(".cl-messagetags").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_commit_is_shown_with_its_confirmations_in_the_color_of_the_entry(show_page):
     cluster, leader = simulate(Raft.group(5))
@@ -122,6 +124,7 @@ def test_a_commit_is_shown_with_its_confirmations_in_the_color_of_the_entry(show
     assert screen.page.locator(".cl-messagetags rect").first.evaluate(FILL) == entry.evaluate(FILL)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_number_in_a_label_is_not_taken_for_an_epoch_that_has_a_name(show_page):
     cluster, _ = simulate(Witnessed.with_witness())
@@ -131,6 +134,7 @@ def test_a_number_in_a_label_is_not_taken_for_an_epoch_that_has_a_name(show_page
     assert "epoch 1 · vouches for 1" in page.locator(".cl-stage").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_read_that_finds_nothing_is_shown_with_its_result(show_page):
     cluster, leader = simulate(Raft.group(3))
@@ -140,6 +144,7 @@ def test_a_read_that_finds_nothing_is_shown_with_its_result(show_page):
     assert [leader, "west", "Answer: None", ""] in screen.js(TAGGED)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_reply_whose_request_is_not_found_does_not_seem_to_answer_a_read(show_page):
     builder = TraceBuilder(clients=["c1"])
@@ -148,6 +153,7 @@ def test_a_reply_whose_request_is_not_found_does_not_seem_to_answer_a_read(show_
     assert screen.js(TAGGED) == [["n1", "c1", "Done", ""]]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_quorum_is_shown_once_and_is_no_majority_unless_it_says_so(show_page):
     cluster = Cluster(QuorumStore.group(5, n=3, r=2, w=2), engine="sim")
@@ -161,6 +167,7 @@ def test_a_quorum_is_shown_once_and_is_no_majority_unless_it_says_so(show_page):
     assert page.locator(".cl-is-decided text").all_text_contents() == ["acks", "2 of 3 ✓"]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_false_positive_is_shown_with_the_late_heartbeat(show_page):
     game = slow_or_dead()
@@ -170,6 +177,7 @@ def test_a_false_positive_is_shown_with_the_late_heartbeat(show_page):
     assert "was only slow" in screen.page.locator(".cl-stage").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_takeover_is_shown_with_the_heartbeat_that_was_lost(show_page):
     cluster, _ = simulate(PrimaryBackup.pair())
@@ -183,6 +191,7 @@ def test_a_takeover_is_shown_with_the_heartbeat_that_was_lost(show_page):
     assert "heard nothing from n1" in screen.page.locator(".cl-stage").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_puzzle_ends_with_the_messages_that_decided_it(show_page):
     game = puzzles.half_accepted("Ada", "Bob")
@@ -196,6 +205,7 @@ def test_a_puzzle_ends_with_the_messages_that_decided_it(show_page):
     ]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_double_choice_is_shown_with_the_requests_that_were_delivered(show_page):
     game = puzzles.vote_again(Eager)
@@ -206,6 +216,7 @@ def test_a_double_choice_is_shown_with_the_requests_that_were_delivered(show_pag
     assert sorted(tagged[:2] for tagged in screen.js(TAGGED)) == moves
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_without_a_caption_the_last_news_stays_until_the_view_plays_on(show_page, builder):
     builder.at(10).deliver(builder.send("n1", "n3", Hello("news")))
@@ -222,6 +233,7 @@ def test_without_a_caption_the_last_news_stays_until_the_view_plays_on(show_page
     assert screen.page.locator(".cl-messagearrows g").count() == 0
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_each_side_of_a_partition_shows_its_count_and_nothing_crosses_the_wall(show_page):
     cluster, old = simulate(Raft.group(5))
@@ -244,6 +256,7 @@ def test_each_side_of_a_partition_shows_its_count_and_nothing_crosses_the_wall(s
     assert screen.js(stops, [*cluster.servers]) == [None] * 5
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_an_entry_counts_where_it_is_stored_before_its_leader_knows(show_page):
     cluster, leader = simulate(Raft.group(3))
@@ -259,6 +272,7 @@ def test_an_entry_counts_where_it_is_stored_before_its_leader_knows(show_page):
     ]
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_step_without_a_caption_shows_what_arrived_and_all_that_it_sent(show_page):
     cluster, leader = simulate(Raft.group(3))
@@ -271,6 +285,7 @@ def test_a_step_without_a_caption_shows_what_arrived_and_all_that_it_sent(show_p
     assert {dst for _, dst, *_ in sent} == set(cluster.servers) - {leader}
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_picture_shows_what_is_declared_and_nothing_else(show_page):
     cluster, leader = simulate(Raft.group(3))
@@ -287,6 +302,7 @@ def test_the_picture_shows_what_is_declared_and_nothing_else(show_page):
     assert "alone" in screen.page.locator(".cl-tags").text_content()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_crashed_node_does_not_seem_to_send_heartbeats(show_page):
     cluster, leader = simulate(Raft.group(3))
@@ -310,6 +326,7 @@ def test_a_crashed_node_does_not_seem_to_send_heartbeats(show_page):
         assert leader not in screen.js(senders)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_a_primary_that_keeps_serving_is_not_faded(show_page):
     cluster, _ = simulate(Asynchronous.group(2))

@@ -75,6 +75,7 @@ def test_events_are_merged_until_the_view_acknowledges_a_probe(fake, monkeypatch
     assert stepped.has_sent_every_event_once()
 
 
+@pytest.mark.long
 def test_a_feed_keeps_only_the_figures_that_a_new_view_needs() -> None:
     cluster, sent = Cluster(Raft.group(3), engine="sim"), []
     cluster.run_until_leader()
@@ -151,6 +152,7 @@ def test_playback_without_a_view_never_pauses(monkeypatch) -> None:
         assert wait_for(lambda: len(cluster.trace) > 10 * IDLE_EVENTS, 60)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_view_says_why_it_shows_less(show_page) -> None:
     builder = sample_run()

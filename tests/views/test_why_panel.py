@@ -97,6 +97,7 @@ def test_a_red_seat_and_a_crown_ask_and_a_cause_shows_its_moment(show_page):
     assert page.locator(".cl-whyquote").first.is_hidden()
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_end_of_a_story_with_damage_offers_the_damage(show_page):
     view = show(trace := split_brain().trace)

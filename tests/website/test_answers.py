@@ -89,6 +89,7 @@ def test_the_search_finds_an_answer_in_any_case(files, tmp_path):
         assert typed == lower == upper
 
 
+@pytest.mark.long
 def test_an_answer_shows_its_own_experiment_and_no_other(tmp_path):
     question_pages.record(tmp_path, is_sample=True)
     page = question_pages.pages(tmp_path)["questions/caching.md"]

@@ -167,6 +167,7 @@ def test_every_public_name_has_an_entry_in_the_api_reference(module, sources):
         assert f"{module}.{name}" in reference.public_names()  # which the build checks
 
 
+@pytest.mark.long
 def test_the_index_lists_every_top_level_name_once_and_every_protocol():
     index = reference.pages()["api/index.rst"]
     rows = re.findall(r"\* - :py:\w+:`([\w.]+) <([\w.]+)>`\n +- (.*)", index)
@@ -176,6 +177,7 @@ def test_the_index_lists_every_top_level_name_once_and_every_protocol():
     assert [name for name, _, summary in rows if not summary] == []
 
 
+@pytest.mark.long
 def test_a_protocols_page_has_its_nodes_first_and_its_messages_below():
     page = reference.pages()["api/clusterlab.protocols.raft.rst"]
     classes = re.findall(r"autoclass:: (\w+)", page)

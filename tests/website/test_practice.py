@@ -233,6 +233,7 @@ def test_every_topic_of_problems_has_a_title():
 # --- Incidents ---
 
 
+@pytest.mark.long
 def test_an_incident_has_the_checks_and_the_outcomes_of_the_api(visit):
     visitor, api = visit("incident/half-fail"), IncidentAttempt("half-fail")
     assert visitor.shows("500 Internal Server Error")

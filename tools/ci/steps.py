@@ -87,12 +87,12 @@ COMPUTING = (
 """The steps of `.ci/run` that don't depend on real time."""
 
 CI = (
-    Step("tests", "make test", FOR_TESTS, budget_minutes=5),
+    Step("tests", "make test", FOR_TESTS, budget_minutes=3.5),
     Step(
         "long-tests",
         f"make long ARGS=\"-m '{OWN_STEPS}' --ignore {NOTEBOOKS}\"",
         FOR_TESTS,
-        budget_minutes=18,
+        budget_minutes=19.5,
     ),
     *(replace(step, in_background=True) for step in COMPUTING),
     Step("wheel", "make long ARGS='-n 0 tests/ci/installed_wheel.py'", budget_minutes=2.2),

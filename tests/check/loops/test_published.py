@@ -126,6 +126,7 @@ def lock(locker, prop):
     return Model(nodes, properties=prop, faults=NO_FAULTS)
 
 
+@pytest.mark.long
 def test_dijkstras_lock_is_free_of_deadlock_but_lets_a_process_starve():
     assert is_proven(explore(lock(Dijkstra, SOMEBODY_ENTERS)))
     report = explore(lock(Dijkstra, NO_STARVATION))
@@ -216,6 +217,7 @@ class Stabilizing(Ring):
             self.counters = (*self.counters[:i], value, *self.counters[i + 1 :])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("size", "values"), [(3, 2), (4, 2), (4, 3), (5, 3), (5, 4)])
 def test_the_ring_stabilizes_only_if_its_counters_have_enough_values(size, values):
     ring = Stabilizing("ring", steps=tuple(("pass_token", i) for i in range(size)), values=values)

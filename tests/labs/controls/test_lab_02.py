@@ -66,6 +66,7 @@ def endings(game):
         game.undo()
 
 
+@pytest.mark.long
 def test_an_overwrite_is_lost_only_to_a_wrong_clock_and_few_sequences_find_that():
     results = [(game.reached, game.moves) for game in endings(puzzles.lose_an_overwrite())]
     wins = [moves for is_won, moves in results if is_won]
@@ -146,6 +147,7 @@ def test_n2_is_pulled_forward_only_by_the_timestamp_that_it_received(store, is_a
     assert outcome.checks[0].ok == is_ahead
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("account", [Account, IgnoresTheFlag, IgnoresCoinsInFlight])
 def test_every_snapshot_adds_up_only_with_the_flag_and_the_coins_in_flight(account):
     report = Cells("02", Tested=account).cell("check_assumptions(", {"(Account,": "(Tested,"})

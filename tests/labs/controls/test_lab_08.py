@@ -88,6 +88,7 @@ class UsesTheMargin(LeaseCandidate):
         super().become_leader(until_ms - self.deadline_ms + self.lease_ms)
 
 
+@pytest.mark.long
 def test_the_exercises_puzzle_has_one_clock_and_blames_the_late_reply():
     exercise = find_exercise("08/lease")
     trace = exercise.checks[0](CountsFromTheReply, lambda _: None).trace

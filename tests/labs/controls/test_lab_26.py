@@ -237,6 +237,7 @@ def test_a_crash_that_does_not_block_bob_says_what_is_missing():
     assert game.outcome.endswith("the decision is still on its way.")
 
 
+@pytest.mark.long
 def test_the_withdrawals_also_have_a_cycle_of_two_rw_arrows():
     lab = Reader("26")
     lab.run_imports()

@@ -103,6 +103,7 @@ def test_only_a_sink_that_stores_offsets_survives_every_fault(sink):
     assert any(game.reached for game in endings(puzzles.attack_the_sink(sink))) == (sink is Sink)
 
 
+@pytest.mark.long
 def test_a_win_against_the_starting_sink_names_its_flaw():
     class PerWorker(OffsetSink):
         def on_apply_record(self, src, m):

@@ -94,6 +94,7 @@ def test_a_backup_survives_the_deletion_only_because_it_erases_nothing(monkeypat
     assert "tickets are lost" in story(design, "the deletion")
 
 
+@pytest.mark.long
 def test_sync_survives_in_two_zones_only_because_its_manager_is_elsewhere(monkeypatch):
     apps = shop().replace("app", machines=4).parts[:2]
     design = Design(*apps, Database(replicas=2, replication="sync"))
