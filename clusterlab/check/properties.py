@@ -106,7 +106,8 @@ class Property:
 
         :meta private:
         """
-        return self.messages is None or not _names_of_bases(type(msg)).isdisjoint(self.messages)
+        cls: type = type(msg)
+        return self.messages is None or not _names_of_bases(cls).isdisjoint(self.messages)
 
     def __call__(self, predicate: Callable[..., PredicateResult]) -> Property:
         """Return a copy of this property with the decorated function as its predicate."""
@@ -343,7 +344,7 @@ def check_deadline(function: str, name: str, within_ms: float) -> None:
 
 
 def _name_tuple(
-    name: str, argument: str, values: Iterable[type | str] | None
+    name: str, argument: str, values: Iterable[type | str] | type | None
 ) -> tuple[str, ...] | None:
     if isinstance(values, str | type):
         given = values.__name__ if isinstance(values, type) else repr(values)

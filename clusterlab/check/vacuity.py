@@ -41,7 +41,7 @@ def _require_known_messages(properties: Iterable[Property]) -> None:
     for prop in properties:
         if not prop.messages or is_built_in_property(prop):
             continue
-        known = {cls.__name__ for cls in (Message, *message_classes())}
+        known = {Message.__name__} | {cls.__name__ for cls in message_classes()}
         for name in prop.messages:
             if name not in known:
                 closest = closest_name(name, known)
