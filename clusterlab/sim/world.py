@@ -367,7 +367,7 @@ class World:
             steps_max -= 1
             if due_ms > self.now_ms:
                 self.now_ms = due_ms
-            elif not host.paused:  # it may be overdue after a pause, and the trace needs the truth
+            elif not host.paused:  # it may be overdue after a pause, so record the actual time
                 entry = (self.now_ms, *entry[1:])
 
             if host.paused:
@@ -585,7 +585,7 @@ class World:
         if host is not None and not faults.has_effect(fault, self.health(host.id)):
             return False
         match fault:
-            case faults.Kill(effects=int(count)) if host is not None:
+            case faults.Kill(effects=count) if host is not None and count is not None:
                 host.crash_after = count
                 return True  # it is recorded and reported when the node crashes
             case faults.MessageFault():
