@@ -5,7 +5,7 @@ keeps all of its state in declared fields (rules 1 to 3 in `core/node.py`). If a
 rules, the checker can miss real bugs or report false positives.
 
 This module runs each step several times: under a profiler, a second time from the same state, and
-with sets and dicts reordered. It reports each problem with the handler, the cause and a fix. The
+with its sets reordered. It reports each problem with the handler, the cause and a fix. The
 idea comes from the `--checks` option of DSLabs (Michael et al. 2019, "Teaching Rigorous Distributed
 Systems With Efficient Model Checking").
 
@@ -23,9 +23,9 @@ from typing import Any
 
 from clusterlab._runtime.debugging import skipping_breakpoints
 from clusterlab.check.iteration_order import (
+    describe_order_dependence,
     handler_name,
     nested_values,
-    order_dependencies,
     step_result_key,
 )
 from clusterlab.check.purity import SharedState, code_objects_of, record_impure_calls
@@ -55,10 +55,7 @@ from clusterlab.core.values.shapes import SHAPES
 STEPS_MAX = 300
 QUICK_STEPS, QUICK_CHECKS_PER_HANDLER = 60, 2
 
-CAUSES = (
-    *("set order", "dict order", "clock", "chance", "hash", "globals", "sharing"),
-    *("state", "outside"),
-)
+CAUSES = ("set order", "clock", "chance", "hash", "globals", "sharing", "state", "outside")
 """The kinds of problems that the check can report."""
 
 
@@ -96,7 +93,7 @@ def check_determinism(
             are delivered, and a timer fires whenever no message is in flight.
         operations: (node, operation) pairs to submit after startup. Ignored if you pass `events`.
         steps_max: The maximum number of steps to check.
-        ignore: Causes that should not be reported, such as "dict order".
+        ignore: Causes that should not be reported, such as "set order".
 
     Returns:
         The problems found, or an empty list.
@@ -128,10 +125,7 @@ def check_determinism(
 
 @skipping_breakpoints()
 def quick_determinism_check(
-    nodes: Iterable[Node],
-    operations: Iterable[tuple[NodeId, Message]] = (),
-    *,
-    ignore: Collection[str] = (),
+    nodes: Iterable[Node], operations: Iterable[tuple[NodeId, Message]] = ()
 ) -> tuple[str, ...]:
     """Run a short determinism check on the nodes' first steps, and return a message per problem.
 
@@ -143,8 +137,7 @@ def quick_determinism_check(
         for problem in find_problems(
             nodes, None, operations, QUICK_STEPS, checks_per_handler=QUICK_CHECKS_PER_HANDLER
         ):
-            if problem.cause not in ignore:
-                problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
+            problems.setdefault((problem.node, problem.handler, problem.cause), problem.message)
     return tuple(problems.values())
 
 
@@ -285,9 +278,8 @@ class _StepChecker:
                 "something outside the node, such as a shared object. Read only the node's "
                 "fields and the event",
             )
-        if not self._problems:
-            for cause, description in order_dependencies(node, event):
-                self._add(cause, description)
+        if not self._problems and (description := describe_order_dependence(node, event)):
+            self._add("set order", description)
         return self._problems
 
     def _add(self, cause: str, description: str) -> None:

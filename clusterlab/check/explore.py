@@ -93,6 +93,7 @@ from clusterlab.check.properties import Property
 from clusterlab.check.search.breadth_first import Search, SearchLimits
 from clusterlab.check.search.budgets import Budgets, Timers, timer_budgets
 from clusterlab.check.search.dead_ends import checkable_goals
+from clusterlab.check.search.dict_orders import with_dict_order_if_needed
 from clusterlab.check.search.evaluator import MessagesWereRead, PropertyEvaluator
 from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.longest_run import duration_bound_ms
@@ -289,15 +290,19 @@ def _refuse_keywords(keywords: Mapping[str, Any]) -> None:
             )
 
 
-def _explore(
+def _explore(model: Model, **options: Any) -> Report:
+    return with_dict_order_if_needed(partial(_explore_once, model, **options))
+
+
+def _explore_once(
     model: Model,
+    keeps_dict_order: bool,
     *,
     progress: ProgressHook,
     check_determinism: bool,
     allow_vacuous: bool,
     one_order: bool = False,
     stops_at_messages: bool = False,
-    check_dict_order: bool = False,
 ) -> Report:
     bounds = model.bounds
     if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
@@ -312,7 +317,13 @@ def _explore(
     rules, budgets = _rules_and_budgets(model, servers, len(nodes))
     clock = BoundedClock(bounds.ticks, bounds.tick_ms)
     step_table, ghosts = build_step_table(
-        nodes, rules, clock, bounds.constraint, properties, bounds.symmetry
+        nodes,
+        rules,
+        clock,
+        bounds.constraint,
+        properties,
+        bounds.symmetry,
+        keeps_dict_order=keeps_dict_order,
     )
     if (delay_max_ms := model.faults.delay_max_ms) is None:
         tables, search_class = TransitionTables(step_table, rules, budgets, ghosts), Search
@@ -357,17 +368,11 @@ def _explore(
         require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
     if check_determinism:
         report.determinism_problems = (
-            quick_determinism_check(nodes, invoke, ignore=("dict order",))
+            quick_determinism_check(nodes, invoke)
             or watch.problems()
-            or _order_problems(step_table)
+            or check_iteration_order(step_table.computed_steps())
         )
-    elif check_dict_order and report.verdict == "holds" and step_table.reordered_fields != set():
-        report.determinism_problems = _order_problems(step_table)
     return report
-
-
-def _order_problems(step_table: StepTable) -> tuple[str, ...]:
-    return check_iteration_order(step_table.computed_steps(), step_table.reordered_fields)
 
 
 def _with_loops(report: Report, model: Model, states_max: int, progress: ProgressHook) -> Report:
@@ -403,9 +408,9 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
     bounds = model.bounds
     servers, nodes, invoke = _nodes_and_operations(model)
 
-    def start_graph(early_timers: bool) -> GoalGraph:
+    def start_graph(keeps_dict_order: bool, early_timers: bool) -> GoalGraph:
         limit = call_limit(max(HANDLER_CALLS_MIN, states_max))
-        tables = _tables_without_properties(model, servers, nodes, limit)
+        tables = _tables_without_properties(model, servers, nodes, limit, keeps_dict_order)
         tables.step_table.keeps_notes = True
         fences = Fences(bounds.constraint, _prune_with_down_max(model, servers))
         has_clients = len(nodes) > len(servers)
@@ -415,8 +420,12 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
         graph.start(_client_requests(tables.step_table, invoke))
         return graph
 
-    limits = SearchLimits(states_max, None, bounds.seconds_max)
-    report = LoopSearch(model, nodes, start_graph, limits, ProgressReporter(progress)).run()
+    def search(keeps_dict_order: bool) -> Report:
+        limits = SearchLimits(states_max, None, bounds.seconds_max)
+        start = partial(start_graph, keeps_dict_order)
+        return LoopSearch(model, nodes, start, limits, ProgressReporter(progress)).run()
+
+    report = with_dict_order_if_needed(search)
     report.assumptions = explored_assumptions(bounds, model.faults)
     report.liveness = tuple(prop.name for prop in goals)
     return report
@@ -425,8 +434,15 @@ def explore_loops(model: Model, states_max: int, progress: ProgressHook = False)
 def longest_run_ms(model: Model, delay_ms: float) -> float:
     """Bound the duration of a finite model's runs, if no message takes longer than `delay_ms`."""
     servers, nodes, invoke = _nodes_and_operations(model)
-    tables = _tables_without_properties(model, servers, nodes, model.bounds.constraint)
-    return duration_bound_ms(tables, _client_requests(tables.step_table, invoke), delay_ms)
+
+    def search(keeps_dict_order: bool) -> float:
+        constraint = model.bounds.constraint
+        tables = _tables_without_properties(model, servers, nodes, constraint, keeps_dict_order)
+        bound_ms = duration_bound_ms(tables, _client_requests(tables.step_table, invoke), delay_ms)
+        tables.step_table.check_other_orders()
+        return bound_ms
+
+    return with_dict_order_if_needed(search)
 
 
 def _tables_without_properties(
@@ -434,6 +450,7 @@ def _tables_without_properties(
     servers: Sequence[NodeId],
     nodes: Sequence[Node],
     constraint: Callable[[NodeView], bool] | None,
+    keeps_dict_order: bool,
 ) -> TransitionTables:
     """Return tables for a search that asks for the successors of each state, and has no clock."""
     rules, budgets = _rules_and_budgets(model, servers, len(nodes))
@@ -442,6 +459,7 @@ def _tables_without_properties(
         clock=BoundedClock(0, model.bounds.tick_ms),
         constraint=constraint,
         is_crash_stop=rules.restarts == "never",
+        keeps_dict_order=keeps_dict_order,
     )
     if (delay_max_ms := model.faults.delay_max_ms) is None:
         return CachedTables(steps, rules, budgets, ())
@@ -476,13 +494,8 @@ def call_limit(
 
 
 def explore_safety(model: Model) -> Report:
-    """Look for a violation as a part of a deep search, which checks the rest by itself.
-
-    The only determinism problem that this reports is a dependence on order.
-    """
-    search = partial(
-        _explore, progress=False, check_determinism=False, allow_vacuous=True, check_dict_order=True
-    )
+    """Look for a violation as a part of a deep search, which checks the rest by itself."""
+    search = partial(_explore, progress=False, check_determinism=False, allow_vacuous=True)
     return _explore_in_fitting_network(model, search)
 
 
@@ -505,12 +518,22 @@ def explore_from(start: PreparedState, model: Model, invoke: Iterable[Invocation
     """
     if model.faults.delay_max_ms is not None:
         raise ScenarioError("A search from a prepared state can't keep `delay_max_ms`.")
+    return with_dict_order_if_needed(partial(_explore_from, start, model, tuple(invoke)))
+
+
+def _explore_from(
+    start: PreparedState, model: Model, invoke: Sequence[Invocation], keeps_dict_order: bool
+) -> Report:
     bounds = model.bounds
     servers, nodes, _ = _nodes_and_operations(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
     rules, budgets = _rules_and_budgets(model, servers, len(nodes))
     steps = PreparedSteps(
-        nodes, start, properties=properties, is_crash_stop=rules.restarts == "never"
+        nodes,
+        start,
+        properties=properties,
+        is_crash_stop=rules.restarts == "never",
+        keeps_dict_order=keeps_dict_order,
     )
     tables = PreparedTables(steps, rules, budgets, start.ghosts_of(properties))
     evaluator = PropertyEvaluator(tables, properties, _prune_with_down_max(model, servers), None)

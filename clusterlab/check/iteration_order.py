@@ -1,15 +1,13 @@
-"""Detects steps whose result depends on the iteration order of a set or dict.
+"""Detects steps whose result depends on the iteration order of a set.
 
-The model checker treats two dicts with the same items as equal, so it would miss behavior that
-depends on insertion order. The iteration order of a set can differ between processes. To detect
-both problems, this module runs a step on equal nodes whose sets and dicts are ordered differently,
-and compares the results. A dict's order is the same in every process, so after a search it counts
-only if the search really met the same items in two orders.
+That order can differ between processes. This module runs a step on equal nodes whose sets are
+ordered differently, and compares the results.
 """
 
 import itertools
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, ClassVar, Self, TypeAlias
 
 from clusterlab.core.errors import NodeError
@@ -21,7 +19,6 @@ from clusterlab.core.node import (
     Fire,
     Node,
     Save,
-    Send,
     Step,
     run_in_place,
     snake_case,
@@ -34,7 +31,6 @@ from clusterlab.core.values import (
     rebuild,
     sort_key,
 )
-from clusterlab.core.values.comparing import is_unchanged
 from clusterlab.core.values.frozen import FREEZERS, THAWED_TYPES
 from clusterlab.core.values.shapes import (
     PLAIN_TYPES,
@@ -48,39 +44,32 @@ from clusterlab.core.values.shapes import (
 STEPS_MAX = 200
 
 Ordering: TypeAlias = Callable[[list[Any]], list[Any]]
-ContainerFactory: TypeAlias = Callable[[type, Iterable[Any]], Any]
-"""A function that builds a container from its type (set, frozenset or dict) and its items."""
+SetFactory: TypeAlias = Callable[[type, Iterable[Any]], Any]
+"""A function that builds a set from its type (set or frozenset) and its items."""
 
 _SCALARS = frozenset((int, str, float, bool, type(None)))
 
 
-def check_iteration_order(
-    steps: Sequence[tuple[Node, Event]], reordered: Collection[str] | None = None
-) -> tuple[str, ...]:
-    """Return a message for each handler that depended on set or dict order during a search.
+def check_iteration_order(steps: Sequence[tuple[Node, Event]]) -> tuple[str, ...]:
+    """Return a message for each handler that depended on the order of a set during a search.
 
-    Checking only the first steps would reveal little, because most dicts start out empty. This
+    Checking only the first steps would reveal little, because most sets start out empty. This
     function samples up to STEPS_MAX steps from the whole search instead.
 
     Args:
         steps: The steps of the search, each as the node before the step and the event.
-        reordered: The fields in which the search took two orders of a dict for the same state. By
-            default, that may be any field.
     """
     candidates = [
         (node, event)
         for node, event in steps
         if any(map(_may_have_an_order, node.__dict__.values()))
     ]
-    sample = candidates[:: len(candidates) // STEPS_MAX + 1]
-    if reordered and any(_passes_order_on(node, event, reordered) for node, event in sample):
-        reordered = None
-    problems: dict[tuple[str, str, str], str] = {}
-    for node, event in sample:
+    problems: dict[str, str] = {}
+    for node, event in candidates[:: len(candidates) // STEPS_MAX + 1]:
         with suppress(NodeError):  # the search itself reports a handler that raises
-            for cause, description in order_dependencies(node, event, reordered):
-                key = (type(node).__name__, handler_name(event), cause)
-                problems.setdefault(key, f"{key[0]}.{key[1]} {description}.")
+            if description := describe_order_dependence(node, event):
+                handler = f"{type(node).__name__}.{handler_name(event)}"
+                problems.setdefault(handler, f"{handler} {description}.")
     return tuple(problems.values())
 
 
@@ -90,86 +79,41 @@ def _may_have_an_order(value: Any) -> bool:
     return len(value) > 1 or bool(mutable_parts(value))
 
 
-def order_dependencies(
-    node: Node, event: Event, reordered: Collection[str] | None = None
-) -> Iterator[tuple[str, str]]:
-    """Yield a (cause, description) pair for each way in which the step depends on order.
-
-    `reordered` names the fields whose dicts may be in another order. By default, all of them may.
-    """
-    description = _describe_order_dependence(node, event, (set, frozenset), None)
-    if description:
-        reason = (
-            f"which can differ between processes: {description}. Iterate over sorted(...) instead"
-        )
-        yield "set order", f"depends on the iteration order of a set, {reason}"
-    description = _describe_order_dependence(node, event, (dict,), reordered)
-    if description:
-        fix = "Iterate over sorted(d.items()) or a tuple of node IDs instead"
-        reason = "but the checker treats dicts with the same items as equal"
-        yield (
-            "dict order",
-            f"depends on the insertion order of a dict, {reason}: {description}. {fix}",
-        )
-
-
-def _describe_order_dependence(
-    node: Node, event: Event, container_types: tuple[type, ...], fields: Collection[str] | None
-) -> str:
-    """Describe how reordering containers of these types changes the step.
-
-    Return "" if the order makes no difference.
-    """
-    steps = _steps_in_each_order(node, event, container_types, fields)
+def describe_order_dependence(node: Node, event: Event) -> str:
+    """Describe how the order of the node's sets changes the step. Return "" if it doesn't."""
+    steps = _steps_in_each_order(node, event)
     keys = [step_result_key(*result) for result in steps]
     other = next((result for result, key in zip(steps, keys, strict=True) if key != keys[0]), None)
-    return "" if other is None else _describe_difference(steps[0].effects, other.effects)
+    if other is None:
+        return ""
+    return (
+        "depends on the iteration order of a set, which can differ between processes: "
+        f"{_describe_difference(steps[0].effects, other.effects)}. Iterate over sorted(...) instead"
+    )
 
 
-def _passes_order_on(node: Node, event: Event, fields: Collection[str]) -> bool:
-    """Whether a step copies the order of the dicts in these fields to a message or other field."""
-    try:
-        steps = _steps_in_each_order(node, event, (dict,), fields)
-    except NodeError:
-        return False
-    others = [name for name in (*node._durable, *node._volatile) if name not in fields]
-    results = [
-        (*(vars(after)[name] for name in others), *(e for e in effects if isinstance(e, Send)))
-        for after, effects in steps
-    ]
-    return not all(is_unchanged(result, results[0]) for result in results)
-
-
-def _steps_in_each_order(
-    node: Node, event: Event, container_types: tuple[type, ...], fields: Collection[str] | None
-) -> list[Step]:
-    """Run a step with these containers in three orders. Return [] if order can't matter."""
+def _steps_in_each_order(node: Node, event: Event) -> list[Step]:
+    """Run a step with the node's sets in three orders. Return [] if order can't matter."""
     field_names = (*node._durable, *node._volatile, *node._config)
-    names = [
+    names = [  # an empty set counts, because the step may fill it
         name
         for name in field_names
-        if (fields is None or name in fields)
-        and any(_has_an_order(item, container_types) for item in nested_values(vars(node)[name]))
+        if any(isinstance(item, set | frozenset) for item in nested_values(vars(node)[name]))
     ]
     if not names or find_shared(node)[0]:  # reordering would separate shared objects
         return []
     steps = []
     for order in (_ascending, _descending, _rotated):
         after = node.copy()
-        values, make = vars(after), _ordered_factory(order, container_types)
-        values.update({name: rebuild_containers(values[name], make) for name in names})
+        values, make = vars(after), partial(_ordered_set, order)
+        values.update({name: rebuild_sets(values[name], make) for name in names})
         before = _Ordered.iterations
         effects = run_in_place(after, event, Env(1))
-        if dict not in container_types and _Ordered.iterations == before:
+        if _Ordered.iterations == before:
             return []  # set order is observable only through iteration
         values.update({name: with_plain_sets(values[name]) for name in field_names})
         steps.append(Step(after, tuple(effects)))
     return steps
-
-
-def _has_an_order(value: Any, container_types: tuple[type, ...]) -> bool:
-    """Return whether order can matter. An empty set counts, because the step may fill it."""
-    return isinstance(value, container_types) and (not isinstance(value, dict) or len(value) > 1)
 
 
 def handler_name(event: Event) -> str:
@@ -284,21 +228,12 @@ for _name in (
     setattr(_OrderedFrozenSet, _name, _order_preserving_method(frozenset, _name))
 
 
-def _ordered_factory(order: Ordering, container_types: tuple[type, ...]) -> ContainerFactory:
-    """Return a factory that applies `order` to containers of the given types only."""
-
-    def make(kind: type, items: Any) -> Any:
-        if kind not in container_types:
-            return kind(items)
-        if kind is dict:
-            return {key: items[key] for key in order(list(items))}
-        return (_OrderedSet if kind is set else _OrderedFrozenSet)(items, order)
-
-    return make
+def _ordered_set(order: Ordering, kind: type, items: Iterable[Any]) -> Any:
+    return (_OrderedSet if kind is set else _OrderedFrozenSet)(items, order)
 
 
-def rebuild_containers(value: Any, make: ContainerFactory) -> Any:
-    """Return an equal value whose sets and dicts are built by `make`.
+def rebuild_sets(value: Any, make: SetFactory) -> Any:
+    """Return an equal value whose sets are built by `make`.
 
     The result may share parts with the original. A value that refers to one object twice is
     returned as it is.
@@ -306,13 +241,13 @@ def rebuild_containers(value: Any, make: ContainerFactory) -> Any:
     return value if has_shared_parts(value) else _rebuilt(value, make)
 
 
-def _rebuilt(value: Any, make: ContainerFactory) -> Any:
+def _rebuilt(value: Any, make: SetFactory) -> Any:
     if type(value) in _SCALARS or type(value) in THAWED_TYPES:
         return value
     shape = SHAPES[type(value)].name
     if shape == "dict":
         items = {_rebuilt(key, make): _rebuilt(item, make) for key, item in value.items()}
-        return dict_like(value, make(dict, items))
+        return dict_like(value, items)
     if shape in ("set", "frozenset"):
         return make(set if shape == "set" else frozenset, (_rebuilt(item, make) for item in value))
     return rebuild(value, lambda part: _rebuilt(part, make)) if _parts(value) else value
@@ -320,7 +255,7 @@ def _rebuilt(value: Any, make: ContainerFactory) -> Any:
 
 def with_plain_sets(value: Any) -> Any:
     """A copy of the value with ordinary sets."""
-    return rebuild_containers(value, lambda kind, items: kind(items))
+    return rebuild_sets(value, lambda kind, items: kind(items))
 
 
 def nested_values(value: Any) -> Iterator[Any]:

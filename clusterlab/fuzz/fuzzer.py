@@ -231,8 +231,7 @@ def _determinism_problems(model: Model) -> list[str]:
             runner_for(model).nodes(0),
             operations=model.invoke,
             steps_max=DETERMINISM_STEPS,
-            # Only the model checker can confuse two orders of a dict.
-            ignore=(*model.determinism_ignore, "dict order"),
+            ignore=model.determinism_ignore,
         )
     except NodeError:
         return []  # the runs themselves report a handler that raises

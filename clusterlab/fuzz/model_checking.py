@@ -82,8 +82,6 @@ class ModelChecks(NamedTuple):
     counterexample: Report | None = None
     not_covered: tuple[str, ...] = ()
     evidence: tuple[Evidence, ...] = ()
-    order_problems: tuple[str, ...] = ()
-    """The handlers that depend on an order which the model checker doesn't tell apart."""
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
@@ -100,10 +98,7 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     model = replace(model, invoke_again=smallest.invoke_again, network=smallest.network)
     loops = _check_loops(smallest, model, states_max // LOOP_STATES_DIVISOR)
     evidence = checks.evidence + loops.evidence
-    if checks.order_problems:
-        evidence = tuple(each._replace(extent="up to a limit") for each in evidence)
-    orders = (f"some orders of events. {text.rstrip('.')}" for text in checks.order_problems)
-    not_covered = (*orders, *checks.not_covered, *loops.not_covered)
+    not_covered = (*checks.not_covered, *loops.not_covered)
     return ModelChecks(checks.lines + loops.lines, loops.counterexample, not_covered, evidence)
 
 
@@ -122,7 +117,6 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
     if quick.counterexample is not None:
         return quick
     lines, evidence = list(quick.lines), quick.evidence
-    problems: tuple[str, ...] = ()
     may_rise = not (has_own_bounds or _timing_assumption(smallest.faults))
     queue = list(all_bounds)
     while queue:
@@ -144,7 +138,6 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
         evidence += as_one_model(report)
-        problems = problems or report.determinism_problems
         if bounds.crashes and bounds in all_bounds:
             is_finished = report.verdict == "holds"
         states_max -= min(report.states, share)
@@ -154,11 +147,11 @@ def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks
         elif may_rise and others == queue and report.verdict == "holds":
             queue += _with_more_timers(bounds) if report.states < states_max else ()
     if further and not is_finished:
-        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence, problems)
+        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence)
     checks = _check_more_crashes(model, further, further_states, one_order=False)
     lines += checks.lines
     evidence += checks.evidence
-    return checks._replace(lines=tuple(lines), evidence=evidence, order_problems=problems)
+    return checks._replace(lines=tuple(lines), evidence=evidence)
 
 
 def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
@@ -482,8 +475,6 @@ def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
 def _outcome(report: Report) -> str:
     if report.verdict == "violated":
         return f"{report.property} is violated"
-    if report.determinism_problems:
-        return f"no safety violation in {report.states:,} states (some orders left out)"
     if report.verdict == "holds":
         return f"no safety violation in all {report.states:,} states"
     if not report.depth:

@@ -57,5 +57,4 @@ def nondeterminism(system: System) -> str:
             problems = [*find_problems(nodes, None, operations, DETERMINISM_STEPS, is_graded=True)]
     except NodeError:
         return ""  # the test itself reports this, with a counterexample
-    # The order of a dict is the same on every machine.
-    return next((str(problem) for problem in problems if problem.cause != "dict order"), "")
+    return str(problems[0]) if problems else ""

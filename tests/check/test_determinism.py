@@ -5,14 +5,14 @@ import os
 import random
 import time
 from collections import OrderedDict, deque
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import wraps
 from random import Random
 from typing import Any, ClassVar
 
 import pytest
 
-from clusterlab import Faults, Model, Raft, always, explore, fuzz_model
+from clusterlab import Raft, explore
 from clusterlab.check.determinism import check_determinism, find_problems, quick_determinism_check
 from clusterlab.core.errors import HandlerRaised, ScenarioError, UnknownName
 from clusterlab.core.node import (
@@ -99,26 +99,6 @@ class Voter(Node):
         self.send("judge", Vote(self.colour))
 
 
-class FirstVoteWins(Node):
-    """A node that depends on the order of a dict: the first of three votes decides."""
-
-    votes: dict[str, str] = volatile({})
-    winner: str = volatile("")
-
-    def on_vote(self, src: NodeId, m: Vote) -> None:
-        self.votes[src] = m.colour
-        if len(self.votes) == 3:
-            self.winner = next(iter(self.votes.values()))
-
-
-def test_a_search_reports_dependence_on_dict_order() -> None:
-    """It sees one winner for each last vote, and there may be any."""
-    report = explore([FirstVoteWins("judge"), *three_voters()])
-    assert not report.ok
-    (messages,) = report.determinism_problems
-    assert messages.startswith("FirstVoteWins.on_vote depends on the insertion order of a dict")
-
-
 def three_voters() -> list[Node]:
     return [Voter(f"v{n}", colour=color) for n, color in enumerate(("red", "green", "blue"))]
 
@@ -136,40 +116,6 @@ def test_a_dict_of_empty_containers_is_not_reported(empty: Any) -> None:
 
     kind = pokes(add, outbox=volatile({"n2": empty(), "n3": empty()}))
     assert check_determinism(kind, POKE) == []
-
-
-def test_a_search_accepts_a_loop_over_a_dict_whose_order_never_varies() -> None:
-    class Announcer(Node):
-        votes: dict[str, str] = volatile({})  # its order varies, but nothing depends on that
-        greeted: dict[str, int] = volatile({"x": 0, "y": 0})
-
-        def on_vote(self, src: NodeId, m: Vote) -> None:
-            self.votes[src] = m.colour
-            for name in self.greeted:
-                self.note("hello", name)
-
-    model = Model([Announcer("judge"), *three_voters()], properties=always("Any", lambda _: True))
-    explore(model).require()
-    fuzz_model(replace(model, faults=Faults(fault_phase_ms=100)), range(1)).require()
-
-
-def test_a_search_follows_the_order_of_a_dict_into_another_field() -> None:
-    class Copier(Node):
-        votes: dict[str, str] = volatile({})
-        counted: dict[str, str] = volatile({})
-        winner: str = volatile("")
-
-        def on_vote(self, src: NodeId, m: Vote) -> None:
-            self.votes[src] = m.colour
-            if len(self.votes) == 3:
-                self.counted = {name: self.votes[name] for name in self.votes if name != "v2"}
-                self.send(self.id, Poke())
-
-        def on_poke(self, src: NodeId, m: Poke) -> None:
-            self.winner = next(iter(self.counted))
-
-    (message,) = explore([Copier("judge"), *three_voters()]).determinism_problems
-    assert message.startswith("Copier.on_poke depends on the insertion order of a dict")
 
 
 class Reseeded:
@@ -325,11 +271,6 @@ NONDETERMINISTIC: list[tuple[type[Node], str, str]] = [
      "set order", "depends on the iteration order of a set"),
     (pokes(lambda self, src, m: self.send(next(iter(self.seen.names)), m), **NAMES),
      "set order", "depends on the iteration order of a set"),
-    (pokes(lambda self, src, m: self.note("1", next(iter(self.votes))),
-           votes=volatile({"x": 1, "y": 1})),
-     "dict order", "depends on the insertion order of a dict"),
-    (pokes(lambda self, src, m: self.note("1", next(iter(self.seen.votes))), **NAMES),
-     "dict order", "depends on the insertion order of a dict"),
     (Clock, "clock", "reads the wall clock with time.monotonic()"),
     (pokes(lambda self, src, m: self.note("year", dt.datetime.now().year * 0)),  # noqa: DTZ005
      "clock", "reads the wall clock with datetime.now()"),

@@ -99,6 +99,6 @@ def compare(names, seed, *, live=False, checks_crashes=True):
         on_ray, trace = run.in_cluster("live", run.crash)
         assert on_ray == final
         run.check_replay(trace, final)
-    run.order = sorted  # the model checker treats dicts with the same items as one state
+    run.order = sorted  # the stored state may have another order, if no handler can tell
     with_crash = run.in_cluster("sim", run.crash)[0] if checks_crashes else None
     run.check_model(run.in_cluster("sim")[0], with_crash)

@@ -463,29 +463,3 @@ def test_a_property_sees_the_messages_of_a_declared_class_or_base_class(declared
 def test_a_misspelled_message_class_is_refused(search):
     with pytest.raises(ScenarioError, match="Did you mean GoldDucat"):
         search(one_ducat("GoldDucket"))
-
-
-class PaysFirstBidder(Node):
-    bids: dict[str, bool] = volatile({})
-    paid: str = volatile("")
-
-    def on_start(self):
-        if self.id != "till":
-            self.send("till", Ducat())
-
-    def on_ducat(self, src, m):
-        self.bids[src] = True
-        if len(self.bids) == 2:
-            self.send("till", GoldDucat())
-
-    def on_gold_ducat(self, src, m):
-        self.paid = next(iter(self.bids))
-
-
-def test_a_search_that_took_two_orders_of_a_dict_for_one_state_is_not_called_complete():
-    nodes = [PaysFirstBidder(name) for name in ("a", "b", "till")]
-    prop = always("NotToItself", lambda state: state["till"].paid != "till")
-    model = Model(nodes, properties=prop, faults=Faults(links="reliable", failures="none"))
-    checks = check_models([model], 1000)
-    assert {each.extent for each in checks.evidence} == {"up to a limit"}
-    assert "on_gold_ducat depends on the insertion order" in checks.not_covered[0]

@@ -11,6 +11,7 @@ finishes, and a timer had to wait, a second search lets timers fire early as wel
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Literal, NamedTuple
 
@@ -79,6 +80,8 @@ class LoopSearch(NamedTuple):
     def _search(self, early_timers: bool, states_max: int) -> tuple[Report, bool]:
         graph = self.start_graph(early_timers)
         limit = self._build(graph, states_max)
+        with suppress(LimitReached):  # `_build` has reported that limit, or came close to it
+            graph.tables.step_table.check_other_orders()
         report = Report(
             "not finished" if limit else "holds",
             explanation=limit,

@@ -414,6 +414,8 @@ class Search:
         interrupted: bool = False,
     ) -> Report:
         """Build the report. `run` holds the start moves and the moves that follow them."""
+        if not interrupted:
+            self.evaluator.check_other_orders(self.visited)
         name, explanation = (None, explanation) if violation is None else violation[:2]
         reached = {
             name: depth for name, depth in self.evaluator.reached.items() if depth is not None

@@ -1,6 +1,6 @@
 """Evaluates properties in states, once for each combination of the fields that they read."""
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from operator import getitem
@@ -15,10 +15,12 @@ from clusterlab.check.properties import (
     is_satisfied,
 )
 from clusterlab.check.search.dead_ends import DeadEnds
+from clusterlab.check.search.dict_orders import DictOrderMatters, dict_orders
 from clusterlab.check.search.rows import Cell, Fields, LazyTable
 from clusterlab.check.search.tables import TransitionTables
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.node import Node
 from clusterlab.core.result import Violation
 from clusterlab.core.values import canonical_key
 
@@ -33,6 +35,21 @@ def _id_table(key: Callable[[int], Hashable]) -> LazyTable[int, int]:
     """Return a table that assigns the same small integer to all fields with equal keys."""
     numbers: dict[Hashable, int] = {}
     return LazyTable(lambda field: numbers.setdefault(key(field), len(numbers)))
+
+
+class _WatchedView(NodeView):
+    """A view that adds the names which are read to a set."""
+
+    __slots__ = ("_names",)
+
+    def __init__(self, node: Node, prop: Property, names: set[str]) -> None:
+        reads = None if prop.reads is None else frozenset(prop.reads)
+        super().__init__(node, reads, f"Property {prop.name}")
+        object.__setattr__(self, "_names", names)
+
+    def __getattr__(self, name: str) -> Any:
+        self._names.add(name)
+        return NodeView.__getattr__(self, name)
 
 
 class CachedPredicate:
@@ -53,6 +70,8 @@ class CachedPredicate:
         self.ghost_index = ghost_index
         self._tables = tables
         self._results: dict[Hashable, Any] = {}
+        self._is_built_in = is_built_in_property(prop)
+        self._names_read: set[str] = set()
         self._views: list[dict[int, NodeView]] = [{} for _ in tables.step_table.ids]
         self._node_keys = [LazyTable(partial(self._node_key, i)) for i in range(tables.node_count)]
         self.projections = [_id_table(partial(self._cell_key, i)) for i in range(tables.node_count)]
@@ -79,10 +98,9 @@ class CachedPredicate:
         if self.reads is None:
             return local_id
         local = self._tables.step_table.states[i][local_id]
-        return (
-            local.up,
-            *(canonical_key(getattr(local.node, name, ABSENT)) for name in sorted(self.reads)),
-        )
+        values = [getattr(local.node, name, ABSENT) for name in sorted(self.reads)]
+        orders = None if self._is_built_in else dict_orders(values)
+        return local.up, orders, *map(canonical_key, values)
 
     def _visible_messages(self, cells: Sequence[Cell]) -> tuple[Envelope, ...]:
         """Return the messages that the predicate can see in the given inboxes."""
@@ -91,18 +109,21 @@ class CachedPredicate:
             return in_flight
         return tuple(envelope for envelope in in_flight if self.prop.sees(envelope.msg))
 
-    def global_state(self, fields: Fields) -> GlobalState:
-        """Build the `GlobalState` to pass to the predicate."""
+    def _view(self, node: Node) -> NodeView:
+        if self._is_built_in:
+            return NodeView(node, self.reads, f"Property {self.prop.name}")
+        return _WatchedView(node, self.prop, self._names_read)
+
+    def global_state(self, fields: Fields, other: Node | None = None) -> GlobalState:
+        """Build the predicate's argument. `other` replaces the node that has the same name."""
         states = self._tables.step_table.states
         views, up = {}, []
         for i, name in enumerate(self._tables.step_table.ids):
             local_id = self._tables.cells[i][fields[i]].local
             view = self._views[i].get(local_id)
             if view is None:
-                reader = f"Property {self.prop.name}"
-                view = NodeView(states[i][local_id].node, self.reads, reader)
-                self._views[i][local_id] = view
-            views[name] = view
+                view = self._views[i][local_id] = self._view(states[i][local_id].node)
+            views[name] = self._view(other) if other is not None and other.id == name else view
             if states[i][local_id].up:
                 up.append(name)
         node_count, cells = self._tables.node_count, self._tables.cells
@@ -137,6 +158,40 @@ class CachedPredicate:
         else:
             self._results[key] = result
         return result
+
+    def check_other_orders(self, states: Iterable[int]) -> None:
+        """Raise `DictOrderMatters` if another order of a node's dicts changes a result."""
+        others = [self._other_orders(i) for i in range(self._tables.node_count)]
+        if not any(others):
+            return
+        tried = set()
+        for fields in map(self._tables.unpack, states):
+            key = tuple(map(getitem, self.projections, fields))
+            if not self.reads_undeclared_messages and (key in tried or key not in self._results):
+                continue
+            tried.add(key)
+            holds = self.evaluate(fields) is True
+            for node in (node for i, nodes in enumerate(others) for node in nodes.get(key[i], ())):
+                state = self.global_state(fields, node)
+                if (call_user_code(self.prop.name, self.prop.predicate, state) is True) != holds:
+                    raise DictOrderMatters
+
+    def _other_orders(self, i: int) -> dict[int, list[Node]]:
+        """Map an ID in `projections[i]` to the other orders of the fields that were read."""
+        steps = self._tables.step_table
+        if not (self._names_read and steps.other_states[i]):
+            return {}
+        first = steps.initial_nodes[i]
+        names = sorted(self._names_read & {*first._durable, *first._volatile})
+        if any(hasattr(first, name) and name not in vars(first) for name in self._names_read):
+            names = [*first._durable, *first._volatile]  # a method may read any of them
+        orders: dict[int, dict[Hashable, Node]] = {}
+        for cell_id, number in self.projections[i].items():
+            if len(ids := steps.other_states[i].ids(self._tables.cells[i][cell_id].local)) > 1:
+                for node in (steps.states[i][local_id].node for local_id in ids):
+                    key = dict_orders(vars(node)[name] for name in names)
+                    orders.setdefault(number, {}).setdefault(key, node)
+        return {number: [*nodes.values()][1:] for number, nodes in orders.items() if len(nodes) > 1}
 
     def explanation(self, fields: Fields, result: Any) -> str:
         """Explain why the predicate does not hold in this state."""
@@ -234,6 +289,12 @@ class PropertyEvaluator:
             if one.reads_undeclared_messages
             or (one.prop.messages and not is_built_in_property(one.prop))
         )
+
+    def check_other_orders(self, states: Collection[int]) -> None:
+        """Raise `DictOrderMatters` if a step or predicate tells apart states that were merged."""
+        self._tables.step_table.check_other_orders()
+        for predicate in (*self._all_predicates, *self._liveness):
+            predicate.check_other_orders(states)
 
     def check_symmetric(self, fields: Fields, images: Iterable[Fields]) -> None:
         """Check that each predicate gives the same result for a state and its permutations."""

@@ -7,12 +7,14 @@ this reduces the number of handler calls about a thousandfold.
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
+from itertools import product
 from math import inf
 from typing import Any, NamedTuple
 
 from clusterlab.check.global_state import Envelope, NodeView, RecordingView
 from clusterlab.check.properties import Property, call_user_code, format_changes, is_satisfied
 from clusterlab.check.replica_notes import has_replica_state, notes_between, snapshot_replica
+from clusterlab.check.search.dict_orders import DictOrderMatters, OtherOrders, dict_orders
 from clusterlab.check.search.moves import Move
 from clusterlab.check.step_notes import STEP_NOTE, StepNote, step_ghosts, watched_fields
 from clusterlab.core.delays import Delay, Distribution
@@ -59,6 +61,11 @@ class LocalState(NamedTuple):
     def key(self) -> Hashable:
         """Return a hashable key that uniquely identifies this state."""
         return (self.node.frozen_key(), self.timers, self.up, self.clock)
+
+    def fields(self) -> tuple[Any, ...]:
+        """Return the values of the node's durable and volatile fields."""
+        node = self.node
+        return tuple(map(vars(node).__getitem__, node._durable + node._volatile))
 
 
 type NodeNote = tuple[NodeId, str, Any]
@@ -123,8 +130,10 @@ class StepTable:
         constraint: Callable[[NodeView], bool] | None,
         properties: Sequence[Property] = (),
         is_crash_stop: bool = False,
+        keeps_dict_order: bool = False,
     ) -> None:
         self.is_crash_stop = is_crash_stop
+        self.keeps_dict_order = keeps_dict_order
         self.ids: tuple[NodeId, ...] = tuple(node.id for node in nodes)
         self.index = {name: i for i, name in enumerate(self.ids)}
         self.initial_nodes = tuple(nodes)
@@ -138,44 +147,62 @@ class StepTable:
         self.messages: list[Envelope] = []
         self.was_clock_read = False
         self.steps_outside_constraint = 0
-        self.reordered_fields: set[str] | None = set()
-        """The fields in which two orders of a dict were taken for one state.
-
-        It is None once that has happened in a message, which may end up in any field.
-        """
+        self.other_states = [OtherOrders(states, LocalState.fields) for states in self.states]
+        self._other_messages = OtherOrders(self.messages, lambda envelope: [envelope.msg])
         self._ids: list[dict[Hashable, int]] = [{} for _ in nodes]
-        self._message_ids: dict[Envelope, int] = {}
+        self._message_ids: dict[Hashable, int] = {}
         self._steps: list[dict[Any, tuple[StepOutcome, ...]]] = [{} for _ in nodes]
 
     # --- interning ---
 
     def intern(self, i: int, local: LocalState) -> int:
         """Return the ID of a local state of node `i`. A new state is assigned a new ID."""
-        key = local.key()
+        key = (local.key(), dict_orders(local.fields())) if self.keeps_dict_order else local.key()
         cached = self._ids[i].get(key)
         if cached is None:
             cached = self._ids[i][key] = len(self.states[i])
             self.states[i].append(local)
             ordered = sorted(local.timers, key=lambda t: (type(t).__name__, repr(t)))
             self.ordered_timers[i].append(tuple(ordered))
-        elif self.reordered_fields is not None:
-            new, known = vars(local.node), vars(self.states[i][cached].node)
-            for name in local.node._assignable - self.reordered_fields:
-                if new[name] is not known[name] and not is_unchanged(new[name], known[name]):
-                    self.reordered_fields.add(name)
+        elif not all(map(is_unchanged, local.fields(), self.states[i][cached].fields())):
+            self.other_states[i].add(cached, local)
         return cached
 
     def intern_message(self, envelope: Envelope) -> int:
         """Return the ID of a message. A new message is assigned a new ID."""
-        cached = self._message_ids.get(envelope)
+        key = (envelope, dict_orders([envelope.msg])) if self.keeps_dict_order else envelope
+        cached = self._message_ids.get(key)
         if cached is None:
-            cached = self._message_ids[envelope] = len(self.messages)
+            cached = self._message_ids[key] = len(self.messages)
             self.messages.append(envelope)
-        elif self.reordered_fields is not None and not is_unchanged(
-            envelope.msg, self.messages[cached].msg
-        ):
-            self.reordered_fields = None
+        elif not is_unchanged(envelope.msg, self.messages[cached].msg):
+            self._other_messages.add(cached, envelope)
         return cached
+
+    def check_other_orders(self) -> None:
+        """Raise `DictOrderMatters` if a computed step goes differently with another dict order."""
+        if not (self._other_messages or any(self.other_states)):
+            return
+        tried: set[tuple[int, int, Trigger]] = set()
+        count, skipped = -1, self.steps_outside_constraint
+        while len(tried) > count:  # a step may lead to an order that is new in turn
+            count = len(tried)
+            for i, cached in enumerate(self._steps):
+                for key, outcomes in cached.items():
+                    if len(key) == 2:  # mid-step crashes repeat the same steps
+                        for other in self._in_other_orders(i, *key):
+                            if other not in tried and self._compute(*other) != outcomes:
+                                raise DictOrderMatters
+                            tried.add(other)
+        self.steps_outside_constraint = skipped
+
+    def _in_other_orders(
+        self, i: int, local_id: int, trigger: Trigger
+    ) -> list[tuple[int, int, Trigger]]:
+        triggers: Sequence[Trigger] = [trigger]
+        if isinstance(trigger, int):
+            triggers = self._other_messages.ids(trigger)
+        return [*product([i], self.other_states[i].ids(local_id), triggers)][1:]
 
     def initial_state(self, i: int) -> int:
         """The state of node `i` before it starts."""

@@ -172,6 +172,8 @@ def build_step_table(
     constraint: Callable[[NodeView], bool] | None,
     properties: tuple[Property, ...],
     symmetry: SymmetryGroups,
+    *,
+    keeps_dict_order: bool,
 ) -> tuple[StepTable, list[Ghost]]:
     """Build the step table and the ghost variables.
 
@@ -183,6 +185,7 @@ def build_step_table(
         "constraint": constraint,
         "properties": properties,
         "is_crash_stop": rules.restarts == "never",
+        "keeps_dict_order": keeps_dict_order,
     }
     if not symmetry:
         return StepTable(nodes, **options), [ghost for _, ghost in with_ghost]
