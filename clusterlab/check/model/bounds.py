@@ -6,6 +6,7 @@ from typing import Literal, TypeAlias
 
 from clusterlab.check.global_state import GlobalState, NodeView
 from clusterlab.check.model.faults import (
+    LOSING_FAULTS,
     Faults,
     describe_failures,
     describe_timing,
@@ -16,7 +17,7 @@ from clusterlab.check.search.moves import Move
 from clusterlab.check.search.symmetry import SymmetryGroups
 from clusterlab.core.display.words import pluralize
 from clusterlab.core.errors import ScenarioError
-from clusterlab.core.faults import DropMessage, DuplicateMessage, Isolate, Link, Partition, Restart
+from clusterlab.core.faults import DropMessage, DuplicateMessage, Link, Partition, Restart
 
 NetworkName: TypeAlias = Literal["set", "multiset", "fifo"]
 COUNTED_DUPLICATES = 2
@@ -249,7 +250,7 @@ def _counts_message_faults(bounds: Bounds) -> bool:
 
 def allows_losses(faults: Faults) -> bool:
     """Whether any single message may be lost, which no fault that drops messages may rule out."""
-    return faults.allows(Link, DropMessage, Partition, Isolate)
+    return faults.allows(Link, *LOSING_FAULTS)
 
 
 def allows_duplicates(faults: Faults) -> bool:

@@ -35,7 +35,8 @@ from clusterlab.core.node import Node, NodeId
 
 FAULT_PHASE_MS = 3_000.0
 RECOVERING = "recovering"
-UNRELIABLE_FAULTS = (Partition, Isolate, DropMessage, DuplicateMessage)
+LOSING_FAULTS = (Partition, Isolate, DropMessage)
+UNRELIABLE_FAULTS = (*LOSING_FAULTS, DuplicateMessage)
 """Faults that lose or repeat messages. `Link` isn't one, because it can be limited to delays."""
 RESTART_SETTINGS = ("restarts", "lost_disks", "corrupted_disks")
 """The settings that have an effect only if crashed nodes restart."""
@@ -220,7 +221,7 @@ class Faults:
         def rules_out(*kinds: type[Fault]) -> bool:
             return all(issubclass(kind, tuple(self.without)) for kind in kinds)
 
-        never_loses = rules_out(Link, Partition, Isolate, DropMessage)
+        never_loses = rules_out(Link, *LOSING_FAULTS)
         never_reorders = rules_out(Link, HoldMessage)
         if rules_out(Kill):
             what, advice = "crashes", "Write failures='none', and name only other faults"
