@@ -26,6 +26,7 @@ import sys
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from functools import lru_cache, partial
+from numbers import Number
 from pkgutil import resolve_name
 from types import FunctionType
 from typing import Any, Literal, Protocol, TypeAlias
@@ -442,7 +443,7 @@ def explain_violation(
     values_read: dict[tuple[NodeId, str], Any] = {}
     views = {name: RecordingView(node, values_read) for name, node in nodes.items()}
     recording = GlobalState(views, state.up, lambda: state.messages, state.ghost)
-    sums: list[float] = []
+    sums: list[Number] = []
     call_user_code(prop.name, _recording_sums(prop.predicate, sums), recording)
     if recording.messages_were_read:
         values_read["state", "messages"] = list(state.messages)
@@ -451,18 +452,19 @@ def explain_violation(
     values = format_values(values_read.items())
     if not values_read or not 0 < len(sums) <= SUMS_MAX:
         return values
-    subject = "the sum is" if len(sums) == 1 else "the sums are"
+    # The predicate may add more to a sum, so this names the call, and claims no total.
+    subject = "sum(...) is" if len(sums) == 1 else "the calls of sum(...) return"
     return f"{subject} {join_with_and([str(total) for total in sums])}, with {values}"
 
 
-def _recording_sums[F](predicate: F, sums: list[float]) -> F | FunctionType:
+def _recording_sums[F](predicate: F, sums: list[Number]) -> F | FunctionType:
     """Return a copy of a predicate that appends the result of each of its calls of `sum`."""
     if not isinstance(predicate, FunctionType) or "sum" in predicate.__globals__:
         return predicate
 
     def recorded_sum(*arguments: Any, **keywords: Any) -> Any:
         total = sum(*arguments, **keywords)
-        if isinstance(total, int | float):
+        if isinstance(total, Number):
             sums.append(total)
         return total
 

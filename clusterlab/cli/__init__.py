@@ -5,6 +5,7 @@ which returns the exit code. Commands import what they need inside `run`, so `--
 """
 
 import argparse
+import os
 import signal
 import sys
 import traceback
@@ -125,6 +126,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         # For `check-history`, exit code 1 is a verdict, so errors must use another code.
         is_usage = options.command == "check_history" or isinstance(error, ScenarioError)
         return USAGE if is_usage else FAILED
+    except BrokenPipeError:  # a reader such as `head` has seen enough
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes at exit
+        return INTERRUPTED
     except MemoryError:
         sys.stderr.write("Out of memory. Try a smaller input, or a machine with more memory.\n")
     except Exception as error:  # noqa: BLE001 - a traceback would exit with 1, which is a verdict

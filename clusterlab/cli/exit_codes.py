@@ -9,4 +9,4 @@ UNKNOWN = 2
 CRASHED = 3
 """clusterlab ran out of memory or hit an internal error."""
 INTERRUPTED = 130
-"""The user pressed Ctrl-C."""
+"""The user pressed Ctrl-C, or the reader of the output closed it."""

@@ -2,6 +2,8 @@
 
 import json
 import runpy
+import subprocess
+import sys
 
 import pytest
 
@@ -144,3 +146,21 @@ def test_run_all_continues_after_an_experiment_that_times_out(monkeypatch, comma
     assert "split-brain-witness: 2 of 3 passed" in output
     assert "clusterlab run split-brain-witness --engine sim --seed 0" in output
     assert "split-brain-witness: 1 of 1 passed" in command("run", "all")
+
+
+def test_a_reader_that_closes_the_output_gets_no_internal_error():
+    program = [
+        sys.executable,
+        "-u",
+        "-m",
+        "clusterlab",
+        "check",
+        "paxos",
+        "--seeds",
+        "1",
+        "--workers",
+        "1",
+    ]
+    with subprocess.Popen(program, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        process.stdout.close()
+        assert b"rror" not in process.stderr.read()

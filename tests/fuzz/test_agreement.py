@@ -238,7 +238,7 @@ def test_a_default_explanation_states_the_count():
     few = always("Few", lambda state: sum(node.received for node in state.nodes) < 2)
     model = Model(GREETERS, properties=few, faults=Faults(links="reliable", failures="none"))
     for explanation in (explore(model).explanation, run_seed(model, seed=0).violation.explanation):
-        assert explanation == "the sum is 2, with a.received = 0, b.received = 2"
+        assert explanation == "sum(...) is 2, with a.received = 0, b.received = 2"
 
 
 def test_the_losses_in_a_crash_are_checked_together_with_the_crash():
@@ -269,6 +269,15 @@ def test_every_search_notices_a_message_that_a_fair_loss_link_has_lost():
     ):
         assert "sends Transfer to b" in text
         assert "- Transfer(amount=5, hops=0) from a to b is lost" in text
+
+
+def test_a_short_report_names_a_duplicate_although_no_property_reads_the_messages():
+    def steps_until(count):  # a sends two equal messages
+        few = always("Few", lambda state: state["b"].received < count)
+        return explore(Model(GREETERS, properties=few)).diagnose().counterexample
+
+    assert "duplicate" not in steps_until(2)
+    assert "from a (one copy of a duplicated message)" in steps_until(3)
 
 
 def test_a_full_report_shows_a_duplicate_and_the_messages_that_are_still_in_flight():

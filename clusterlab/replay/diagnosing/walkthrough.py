@@ -46,7 +46,7 @@ def walkthrough(
     """
     diagrams, latest = LogDiagrams(), dict[NodeId, RecordedStep]()
     delivered = {(s.origin, s.node, s.message) for s in steps} if network is None else None
-    shown, copied = set(landmarks(steps, key_steps, steps_max)), _copied(network or ())
+    shown, copied = set(landmarks(steps, key_steps, steps_max)), _copied(steps, network or ())
     for step in _in_order(steps, network or ()):
         if not isinstance(step, RecordedStep):
             yield _network_title(step, CHANGE_MAX)
@@ -77,6 +77,7 @@ def outline(
     count = sum(step.number > 0 for step in steps)
     room = lines_max - len(logs) - len(network)
     shown = landmarks(steps, key_steps, room - (count > room))
+    copied = _copied(steps, network)
     for step in _in_order(shown, network):
         if not isinstance(step, RecordedStep):
             yield truncate(_network_title(step, 45), WIDTH)
@@ -84,7 +85,7 @@ def outline(
         effects = _new_values(step) or [f"sends {type(d['msg']).__name__}" for d in step.sends[:1]]
         effects = [f"loses {', '.join(lost)}"] if (lost := lost_fields(step)) else effects
         effects += ["crashes"] if step.crashes and step.input is not None else []
-        title = _title(step, 45, _copied(network))
+        title = _title(step, 45, copied)
         yield truncate(": ".join(filter(None, [title, ", ".join(effects)])), WIDTH)
     if count > len(shown):
         yield f"       ({pluralize(count - len(shown), 'other step', commas=True)} not shown)"
@@ -108,10 +109,19 @@ def _network_title(event: AnyEvent, message_max: int) -> str:
     return f"     - {what} from {event.data['src']} to {event.node} is lost{why}"
 
 
-def _copied(network: Iterable[AnyEvent]) -> set[int]:
-    """Return the events that put a copy of a duplicated message in flight, including the first."""
+def _copied(steps: Iterable[RecordedStep], network: Iterable[AnyEvent]) -> set[RecordedStep]:
+    """Return the steps that receive a copy of a duplicated message, including the first copy."""
     duplicates = (event for event in network if event.kind == "duplicate")
-    return {seq for event in duplicates for seq in (event.seq, event.cause) if seq is not None}
+    causes = {seq for event in duplicates for seq in (event.seq, event.cause)} - {None}
+    receivers: dict[tuple[RecordedStep, NodeId, Any], list[RecordedStep]] = defaultdict(list)
+    for step in steps:
+        if step.origin is not None and step.message is not None:
+            receivers[step.origin, step.node, step.message].append(step)
+    copied = set[RecordedStep]()
+    for (origin, node, message), found in receivers.items():
+        sent = sum(data["dst"] == node and data["msg"] == message for data in origin.sends)
+        copied |= {step for step in found if len(found) > sent > 0 or step.event.cause in causes}
+    return copied
 
 
 def landmarks(
@@ -197,11 +207,11 @@ def _new_values(step: RecordedStep) -> list[str]:
     return found
 
 
-def _title(step: RecordedStep, message_max: int, copied: Collection[int]) -> str:
+def _title(step: RecordedStep, message_max: int, copied: Collection[RecordedStep]) -> str:
     origin = step.origin if step.message is not None else None
     is_delayed = origin is not None and 0 < origin.number < step.number - 1
     remarks = [f"sent in step {origin.number}"] if origin and is_delayed else []
-    remarks += ["one copy of a duplicated message"] if step.event.cause in copied else []
+    remarks += ["one copy of a duplicated message"] if step in copied else []
     sent = f" ({', '.join(remarks)})" if remarks else ""
     return f"{step.number:>5}. {describe_input(step.event, message_max, exact=True)}{sent}"
 
