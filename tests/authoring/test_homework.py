@@ -720,6 +720,19 @@ def test_part_2_can_extend_a_class_that_has_a_syntax_error(right, typo):
     assert [attempt.undefined for attempt in attempts["60/release"]] == [()]
 
 
+@pytest.mark.long
+def test_the_evidence_for_part_2_is_its_own_mistake_if_part_1_has_a_syntax_error(course):
+    use_course(course)
+    first, second = PARTS.format(first=FIRST[True], second=SECOND[False]).split("class Second")
+    second = f"class Second{second}check_exercise('60/release', Second)"
+    cells = [("cell 1", first.replace("else:", "else")), ("cell 2", second)]
+    (attempt,) = find_attempts(cells)["60/release"]
+    verdict = check_answer({"exercise": "60/release", "source": attempt.source}, print)
+    assert "has a syntax error" in verdict.grading.doubt
+    assert verdict.grading.given == ("on_request",)
+    assert "should send Grant()" in verdict.sentence
+
+
 STARTS = {
     "declared": "owed: list = volatile(None)\n    def on_start(self):\n        self.owed = []",
     "undeclared": "def on_start(self):\n        self.owed = []",

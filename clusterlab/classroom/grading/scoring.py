@@ -331,7 +331,8 @@ def grade_of(
             ungraded.append(name)
             problems.append(f"{name} is not graded. {doubt}")
             code = task.code(outcome.candidate) if outcome else ""
-            found = f"\nWith its other parts: {task.describe(verdict)}." if name in details else ""
+            others = _teachers(verdict) or "its other parts"
+            found = f"\nWith {others}: {task.describe(verdict)}." if name in details else ""
             counted[name] = Answer(task.points, f"Not graded\n{doubt}{found}", "Not graded", code)
             continue
         absent = Answer(task.points, "Not attempted", "Not attempted")

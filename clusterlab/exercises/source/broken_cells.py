@@ -7,6 +7,7 @@ _STATEMENT = re.compile(r"^(?:class|def|from|import) .*(?:\n(?:[ \t#)].*)?$)*", 
 _HEADER = re.compile(r"class \w+ *\([\w., ]*\)")
 _FUNCTION = re.compile(r"def (\w+)")
 _METHOD = re.compile(r"^([ \t]+)def (\w+).*(?:\n(?:\1[ \t)].*|[ \t]*(?:#.*)?)$)*", re.MULTILINE)
+_STAND_IN = "the grader's stand-in for a function that Python can't parse"
 
 
 def repaired(source: str, reason: str) -> str:
@@ -27,7 +28,7 @@ def _versions(statement: str, reason: str) -> list[str]:
     """A statement as it is, without its broken methods, and without any of its code."""
 
     def stub(name: str, indent: str = " ") -> str:
-        return f"{indent}def {name}(self, *_): raise SyntaxError({reason!r})"
+        return f"{indent}def {name}(self, *_): raise SyntaxError({reason!r})  # {_STAND_IN}"
 
     if function := _FUNCTION.match(statement):
         return [statement, stub(function[1], "")]

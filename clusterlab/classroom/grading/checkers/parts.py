@@ -72,6 +72,8 @@ def verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check)
     if doubts := {part.name: why for part in other_parts(exercise) if (why := failure.doubt(part))}:
         written = (part.name for part in other_parts(exercise) if failure.is_written(part))
         reason = ". ".join(doubts.values())
+        if given and any(map(failure.has_syntax_error, other_parts(exercise))):
+            whole = replace(alone, grading=alone.grading._replace(given=given))  # it can't run
         return _in_doubt(whole, reason, is_about_missing_parts=doubts.keys().isdisjoint(written))
     own = noting_teachers(exercise, alone, others)
     return replace(own, grading=own.grading._replace(given=given))
@@ -92,9 +94,9 @@ class _Failure:
 
     def doubt(self, part: Exercise) -> str:
         """Why another part may be to blame, or ""."""
-        theirs = reachable(self.mentions, [*part.methods, *self._replaced], self.exercise.methods)
-        if "SyntaxError" in theirs:
+        if self.has_syntax_error(part):
             return f"It may rely on the answer to {part.name}, which has a syntax error"
+        theirs = self._theirs(part)
         code = (self._ours & theirs & self.mentions.keys()) | self._common_handlers
         if code and self.is_written(part) and not self._works(part):
             return f"It shares {_listed(code)} with the answer to {part.name}, which may be wrong"
@@ -113,6 +115,14 @@ class _Failure:
         if may_pass and self.check(self.exercise, (), test).verdict.ok:
             return f"It passes one of the tests with the answer to {part.name}, not the teacher's"
         return ""
+
+    def has_syntax_error(self, part: Exercise) -> bool:
+        """Whether another part needs a function that Python can't parse."""
+        return "SyntaxError" in self._theirs(part)
+
+    def _theirs(self, part: Exercise) -> set[str]:
+        """The names that another part mentions."""
+        return reachable(self.mentions, [*part.methods, *self._replaced], self.exercise.methods)
 
     def is_written(self, part: Exercise) -> bool:
         """Whether the student's class has an answer to another part."""
