@@ -69,7 +69,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--runs",
         type=int,
         metavar="N",
-        help="start the deep search with N fuzz runs (default: 50 to 500, by the cost of a run)",
+        help="start the deep search with N fuzz runs (default: up to 500, by the model)",
     )
     parser.add_argument(
         "--first-seed", type=int, default=0, metavar="K", help="the seed to start from (default: 0)"

@@ -3,32 +3,59 @@
 A run of Raft costs as much as a hundred runs of a small election, so one number of runs can't suit
 both. A few trial runs count the simulated events instead, which are the same everywhere. They
 also count the objects that are copied for the properties, which cost more if a node keeps growing.
+
+A bug is usually a race between two kinds of steps, so the work grows with the square of the number
+of **behaviors** in the trial runs: their handler paths and abstract states (see `guided/run.py`).
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from clusterlab.check.model.model import Model
 from clusterlab.fuzz.parallel import run_and_measure
 from clusterlab.fuzz.programs import runs_programs
+from clusterlab.fuzz.run import SeedResult
 
-EVENTS = 800_000
-"""The events in the first phase of a deep search. For Raft, all phases take about 100 CPU s."""
+EVENTS_MIN, EVENTS_MAX = 64_000, 800_000
+"""The events in the first phase of a deep search. All phases take about four times as long."""
+BEHAVIORS_MAX = 50
+"""A model with this many behaviors gets `EVENTS_MAX`. Raft has about 60, and Paxos about 20."""
+TARGET_EVENTS = 360_000
+"""The events for a built-in protocol, whose invariants catch a mistake before it does damage."""
+USUAL_CLUSTERS_SHARE = 0.5
+"""If a protocol has variants, its usual clusters get fewer runs, since fewer mistakes need them."""
+EVENTS_PER_RUN = 300
+"""What a run costs apart from its events: its set-up, and its share of the model checking."""
 COPIED_OBJECTS = 5_000_000
-"""The most objects to copy in that phase. They take about as long as its events."""
-TRIAL_SEEDS = range(6)
+"""The most objects to copy in the first phase. They take about as long as `EVENTS_MAX` events."""
+TRIAL_SEEDS = range(0, -6, -1)
+"""As in a deep search, most runs are guided."""
 RUNS_MIN, RUNS_MAX = 50, 500
 PROGRAM_RUNS = 50
 """A program's runs start processes, so their events say little about their cost."""
 
 
-def default_runs(*searches: Sequence[Model]) -> int:
-    """Return the number of runs for each of some deep searches, given the models of each."""
-    if any(runs_programs(model) for models in searches for model in models):
+def default_runs(models: Sequence[Model], variants: Sequence[Model] = ()) -> int:
+    """Return the number of runs for the deep search of some models, or else of their variants.
+
+    Only a built-in protocol has variants. Its models get `USUAL_CLUSTERS_SHARE` of their runs.
+    """
+    if any(map(runs_programs, (*models, *variants))):
         return PROGRAM_RUNS
-    trials = [
-        run_and_measure(models, seed) for models in searches if models for seed in TRIAL_SEEDS
-    ]
-    events = sum(trial.events for trial in trials) / len(TRIAL_SEEDS)
-    copies = sum(trial.copied_objects for trial in trials) / len(TRIAL_SEEDS)
-    runs = max(RUNS_MIN, min(RUNS_MAX, round(EVENTS / max(events, 1) / 10) * 10))
+    usual = [run_and_measure(models, seed) for seed in TRIAL_SEEDS]
+    varied = [run_and_measure(variants, seed) for seed in TRIAL_SEEDS if variants]
+    budget, share = (TARGET_EVENTS, USUAL_CLUSTERS_SHARE) if variants else (_events_for(usual), 1)
+
+    def per_run(cost: Callable[[SeedResult], int]) -> float:
+        return (share * sum(map(cost, usual)) + sum(map(cost, varied))) / len(TRIAL_SEEDS)
+
+    events = per_run(lambda trial: trial.events) + EVENTS_PER_RUN
+    copies = per_run(lambda trial: trial.copied_objects)
+    runs = max(RUNS_MIN, min(RUNS_MAX, round(budget / events / 10) * 10))
     return max(1, min(runs, int(COPIED_OBJECTS / max(copies, 1))))
+
+
+def _events_for(trials: Sequence[SeedResult]) -> int:
+    behaviors = len({state for trial in trials for state in trial.abstract_states})
+    if not behaviors:  # the runs weren't guided, so the model's size is unknown
+        return EVENTS_MAX
+    return max(EVENTS_MIN, round(EVENTS_MAX * min(1, behaviors / BEHAVIORS_MAX) ** 2))

@@ -58,6 +58,8 @@ from clusterlab.sim.world import World
 
 LOOP_STATES_DIVISOR = 3
 """The searches for fair loops get a third as many states, because each one costs more."""
+TIMED_STATES_DIVISOR = 3
+"""With a bound on delay, all searches get a third as many, because each state has a zone too."""
 LEAD_POSITIONS = 2
 """A search starts this long before its rare state, while the cause is still in flight."""
 SHRINK_STEPS_MAX = 120_000
@@ -89,6 +91,8 @@ def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
     smallest = min(models, key=lambda model: len(model.servers()))
     servers, clients = runner_for(smallest).cluster(0)
     model = _safety_model(smallest, servers, clients)
+    if model.faults.delay_max_ms is not None:
+        states_max //= TIMED_STATES_DIVISOR
     if not isinstance(smallest, CustomRunModel):  # its runner may be what makes it progress
         liveness = [prop for prop in smallest.properties if prop.kind == "eventually"]
         model = replace(model, properties=(*model.properties, *liveness))

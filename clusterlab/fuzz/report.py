@@ -616,7 +616,7 @@ def in_brief(report: FuzzReport) -> str:
             "delete it or end it with `# pragma: no cover`."
         )
     gaps = [f"Not covered: {KEPT_DISKS}."] if KEPT_DISKS in report.not_covered else []
-    further = f"To search twice as long, pass --runs {2 * report.seeds}."
+    further = f"To search further, pass --runs {4 * report.seeds}."
     if report.is_complete:
         further = "The model checker tried every run."
     advice = f"Every line of your methods ran. {further} Pass --pairs for the statistics."

@@ -13,7 +13,7 @@ from clusterlab import Trace, cli
 from clusterlab.check.invariants import raft
 from clusterlab.fuzz.effort import default_runs
 from clusterlab.fuzz.scenario import play_scenario
-from clusterlab.fuzz.targets import find_models
+from clusterlab.fuzz.targets import find_models, find_variants
 
 ALONE = ["--workers", "1"]
 
@@ -99,6 +99,21 @@ def test_the_default_check_does_the_same_work_however_fast_time_passes(command, 
 def test_a_model_with_longer_runs_gets_fewer_of_them(monkeypatch):
     monkeypatch.setattr("clusterlab.fuzz.effort.TRIAL_SEEDS", range(1))
     assert default_runs(find_models("raft")) < default_runs(find_models("two-phase-commit"))
+
+
+def test_a_model_with_few_behaviors_gets_fewer_runs(monkeypatch):
+    models = find_models("tests.shelf.ricart_agrawala:MODEL")
+    small = default_runs(models)
+    monkeypatch.setattr("clusterlab.fuzz.effort.BEHAVIORS_MAX", 1)
+    assert small < default_runs(models) / 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "runs"), [("CountsOldAcks", 54), ("CountsOldPromises", 211)])
+def test_the_default_check_reaches_the_run_that_finds_a_rare_mistake(name, runs):
+    """These are the positions of their seeds, which `test_subclasses.py` lists."""
+    selection = f"tests.fuzz.unsafe_subclasses:{name}", None, None
+    assert default_runs(find_models(*selection), find_variants(*selection)) >= runs
 
 
 def test_a_model_whose_state_is_costly_to_watch_gets_fewer_runs(monkeypatch):

@@ -11,7 +11,7 @@ from clusterlab.project.seeds import _fuzz_model
 from clusterlab.project.stages import find_stage
 from clusterlab.sim import Simulation
 from tools.bench.machine import BenchPlan, timed
-from tools.bench.raft_searches import own_raft_cpu_s, subclass_cpu_s
+from tools.bench.raft_searches import own_raft_cpu_s
 from tools.bench.release import OURS, RELEASE, side_by_side, versions
 from tools.bench.results import Section
 from tools.bugs.project import REFERENCE
@@ -40,21 +40,20 @@ def _simulate(model: Model, seeds: range) -> tuple[float, float]:
     return len(seeds) / cpu_s, cpu_s / events * 1e6
 
 
-def _add_raft_searches(plan: BenchPlan, section: Section) -> None:
-    """Time the same deep searches with this checkout and with the release."""
+def _add_raft_search(plan: BenchPlan, section: Section) -> None:
+    """Time the same deep search with this checkout and with the release."""
     runs = 1 if plan.quick else 16
-    searches = {"a subclass of Raft": subclass_cpu_s, "a Raft from an empty file": own_raft_cpu_s}
+    plan.on_progress("searching a Raft from an empty file")
     with versions(section) as paths:
-        for name, search in searches.items():
-            plan.on_progress(f"searching {name}")
-            cpu_s = side_by_side(paths, search, runs)
-            released = [cpu_s[RELEASE]] if RELEASE in cpu_s else []
-            section.add(f"deep search of {name}, runs={runs}", "s", cpu_s[OURS], RELEASE, released)
+        cpu_s = side_by_side(paths, own_raft_cpu_s, runs)
+    label = f"deep search of a Raft from an empty file, runs={runs}"
+    released = [cpu_s[RELEASE]] if RELEASE in cpu_s else []
+    section.add(label, "s", cpu_s[OURS], RELEASE, released, "" if plan.quick else "≤ 0.33x")
 
 
 def measure(plan: BenchPlan) -> Section:
-    """Measure several stages of the term project's solution, and then two Rafts."""
-    section = Section("Fuzzing the term project's solution, and two Rafts (CPU time)")
+    """Measure several stages of the term project's solution, and then a Raft."""
+    section = Section("Fuzzing the term project's solution, and a Raft (CPU time)")
     rounds, seeds = (1, range(-1, 1)) if plan.quick else (3, range(-15, 5))
     for stage in STAGES:
         model = _fuzz_model(find_stage(stage).system(Code(REFERENCE)))
@@ -63,7 +62,7 @@ def measure(plan: BenchPlan) -> Section:
         ours, peer = ([event_us for _, event_us in found[name]] for name in runs)
         section.add(f"stage {stage}, per event", "µs", ours, "no faults or checks", peer)
         section.add(f"stage {stage}", "seeds/s", [rate for rate, _ in found["fuzzer"]])
-    _add_raft_searches(plan, section)
+    _add_raft_search(plan, section)
     section.notes.append(
         "Negative seeds are guided. The project's tests use three in four of those."
     )

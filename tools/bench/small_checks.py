@@ -1,4 +1,4 @@
-"""`clusterlab check` on small, correct algorithms, compared with the latest release."""
+"""`clusterlab check` on small, correct algorithms and on Raft, compared with the latest release."""
 
 import os
 from contextlib import redirect_stderr, redirect_stdout
@@ -10,9 +10,10 @@ from tools.bench.release import OURS, RELEASE, side_by_side, versions
 from tools.bench.results import Section
 
 CHECKS = {
-    "a model that the model checker covers": (("ECHO",), "≤ 0.17x"),
-    "any other small model": (("VOTE",), "≤ 0.4x"),
-    "--assumptions on a FIFO chain": (("CHAIN", "--assumptions"), "≤ 0.1x"),
+    "a model that the model checker covers": (("small_models:ECHO",), "≤ 0.17x"),
+    "any other small model": (("small_models:VOTE",), "≤ 0.4x"),
+    "--assumptions on a FIFO chain": (("small_models:CHAIN", "--assumptions"), "≤ 0.1x"),
+    "an unchanged subclass of Raft": (("raft_searches:UnchangedRaft",), "≤ 0.4x"),
 }
 WORKERS = "2"
 
@@ -22,7 +23,7 @@ def cpu_s(name: str, *options: str) -> float:
     from clusterlab import cli
 
     with TemporaryDirectory() as folder, redirect_stdout(StringIO()), redirect_stderr(StringIO()):
-        code = cli.main(["check", f"tools.bench.small_models:{name}", *options, "--save", folder])
+        code = cli.main(["check", f"tools.bench.{name}", *options, "--save", folder])
     if code != 0:
         raise RuntimeError(f"The check of {name} ended with exit code {code}.")
     return sum(os.times()[:4])
@@ -30,8 +31,8 @@ def cpu_s(name: str, *options: str) -> float:
 
 def measure(plan: BenchPlan) -> Section:
     """Run each check with both versions at the same time."""
-    section = Section("Checking a small algorithm (CPU time)")
-    effort = ("--runs", "2", "--workers", "1") if plan.quick else ("--workers", WORKERS)
+    section = Section("The default check (CPU time)")
+    effort = ("--runs", "1", "--workers", "1") if plan.quick else ("--workers", WORKERS)
     with versions(section) as paths:
         for label, (arguments, target) in CHECKS.items():
             plan.on_progress(f"checking {label}")
