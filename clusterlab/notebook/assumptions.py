@@ -28,8 +28,8 @@ def check_assumptions(
 
     Args:
         models: A model, or several models to run in rotation.
-        runs: The size of each search, as in `deep_search`. The default is 50 to 500, depending on
-            the number of events in a run, and by default a search ends early if the model checker
+        runs: The size of each search, as in `deep_search`. The default is up to 500, depending on
+            the model and its runs, and by default a search ends early if the model checker
             can try every run. An assumption that such a search does without is "not needed".
         workers: The number of worker processes. It doesn't affect the result.
 
