@@ -192,6 +192,12 @@ class OpenCalls:
         self._current: list[tuple[Message, int | None]] = []
         self._by_operation: dict[Any, int | None] = {}
 
+    def copy(self) -> OpenCalls:
+        """Return an independent copy."""
+        new = OpenCalls()
+        new._current, new._by_operation = self._current.copy(), self._by_operation.copy()
+        return new
+
     def begin(self, operation: Message, index: int | None) -> None:
         """Add an operation. An administrative operation has no index."""
         if index is not None:

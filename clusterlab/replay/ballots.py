@@ -6,6 +6,7 @@ table shows what an observer of the whole run knows.
 
 from collections.abc import Callable, Collection, Hashable, Iterable
 from contextlib import suppress
+from copy import copy
 from typing import Any
 
 from clusterlab.core.display.draw import Vote, VotingRule
@@ -30,6 +31,17 @@ class Ballots:
         self._promises: dict[Hashable, set[NodeId]] = {}
         self._chosen: dict[str, Hashable] = {}
         """The ballot in which each value was first chosen."""
+
+    def copy(self) -> Ballots:
+        """Return an independent copy."""
+        new = copy(self)
+        new.latest, new._chosen = self.latest.copy(), self._chosen.copy()
+        new._promises = {ballot: voters.copy() for ballot, voters in self._promises.items()}
+        new._votes = {
+            ballot: {value: voters.copy() for value, voters in values.items()}
+            for ballot, values in self._votes.items()
+        }
+        return new
 
     def add(self, node: NodeId, figures: Iterable[object]) -> bool:
         """Take a node's current figures, and return whether they change the table."""

@@ -27,6 +27,14 @@ class Checkpoints:
         """The number of events that have been processed."""
         return self._walk.count
 
+    def rewound(self, trace: Trace, shared: int) -> Checkpoints:
+        """Return the checkpoints of a trace whose first `shared` events are those of this one."""
+        new = Checkpoints(trace)
+        new._kept += [one.copy(trace) for one in self._kept[1:] if one.count < shared]
+        if len(new._kept) > 1:
+            new._walk, new._spacing = new._kept[-1].copy(), self._spacing
+        return new
+
     @no_garbage_collection()  # it would scan every new version of a long log
     def follow(self, end: int, budget_s: float | None = None) -> None:
         """Compute the checkpoints up to event `end`, or as far as the budget allows."""

@@ -9,6 +9,7 @@ order also counts as refused if its log's first order for that seat is from anot
 """
 
 from collections.abc import Iterable, Sequence
+from copy import copy
 from typing import Any, TypeAlias
 
 from clusterlab.core.display.draw import Log
@@ -37,10 +38,20 @@ class Commits:
         self._has_refusals = False
         self._seats: dict[str, str] | None = {}
         """The seat of each order's label, or None once another write may have freed a seat."""
-        self._orders: dict[str, set[_Entry]] = {}
+        self._orders: dict[str, frozenset[_Entry]] = {}
         """The committed orders for each seat, in any node's log."""
         self._too_late: set[_Entry] = set()
         self._open_calls: dict[NodeId | None, OpenCalls] = {}
+
+    def copy(self, trace: Trace) -> Commits:
+        """Return an independent copy, for a trace that has the same events so far."""
+        new = copy(self)
+        new._trace = trace
+        new._committed, new._too_late = self._committed.copy(), self._too_late.copy()
+        new._refused, new._seats = self._refused.copy(), copy(self._seats)
+        new._orders = self._orders.copy()
+        new._open_calls = {node: calls.copy() for node, calls in self._open_calls.items()}
+        return new
 
     def add_log(self, source: Log, log: FigureJson, old: FigureJson | None) -> None:
         """Record the entries that a node has newly declared committed."""
@@ -55,8 +66,7 @@ class Commits:
 
     def _add_order(self, source: Log, log: FigureJson, entry: _Entry, seat: str) -> None:
         """Record a committed order, and whether another customer comes first in this log."""
-        orders = self._orders.setdefault(seat, set())
-        orders.add(entry)
+        orders = self._orders[seat] = self._orders.get(seat, frozenset()) | {entry}
         indexes = sorted({order[1] for order in orders if log["start"] < order[1] <= entry[1]})
         first = next(other for other in _entries_at(source, log, indexes) if other in orders)
         if first[3] != entry[3]:

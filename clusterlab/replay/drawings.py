@@ -8,6 +8,7 @@ import time
 from bisect import bisect_left
 from collections import Counter, deque
 from collections.abc import Iterable, Sequence
+from copy import copy
 from functools import partial
 from operator import attrgetter
 from typing import Any, NamedTuple, TypeAlias
@@ -42,6 +43,10 @@ SAVED_MAX = 20_000
 """The maximum number of changes to store in a trace file."""
 CHUNK = 100
 """The number of events to process between checks of the time budget."""
+COPY_SPACING = 1_000
+"""The number of events between the newest copies from which a rewound run can continue."""
+COPIES_PER_SPACING = 4
+"""After this many copies, the spacing of the older ones doubles."""
 COMPARED_MAX = 12
 """The maximum number of logs in which to look for a divergence."""
 SHADES = 7
@@ -83,9 +88,12 @@ class Drawings:
             and has no nodes, the figures stored in the file are used.
         walk: A new walk that reruns the nodes for another purpose too. If anything else advances
             it, no more figures are computed.
+        keeps_copies: Whether to keep copies of the work so far, which make `rewound` quick.
     """
 
-    def __init__(self, trace: Trace, walk: Walk | None = None) -> None:
+    def __init__(
+        self, trace: Trace, walk: Walk | None = None, *, keeps_copies: bool = False
+    ) -> None:
         self.trace = trace
         self.changes: list[Change] = []
         self.reached = 0
@@ -104,6 +112,10 @@ class Drawings:
         self._ballots, self._commits = Ballots(), Commits(trace)
         self._commits_shown = 0
         """The version of `_commits` that the logs on display reflect."""
+        self._keeps_copies = keeps_copies
+        self._copies: dict[int, Drawings] = {}
+        """Copies without a history, by the multiple of COPY_SPACING that each has reached."""
+        self._forgotten_before = 0
         self._lock = RLock()
         if not trace.nodes and _is_usable(trace.drawings):
             stored: Any = trace.drawings
@@ -158,8 +170,53 @@ class Drawings:
                         self._converted.pop(tracker.node.id, None)
                 self._follow_operations(operations, self._walk.count)
                 self.reached = self._walk.count
+                if self._keeps_copies:
+                    self._keep_copy()
                 if budget_s is not None and time.perf_counter() - began > budget_s:
                     return
+
+    def rewound(self, trace: Trace, shared: int, start: int) -> Drawings:
+        """Return the figures of a trace whose first `shared` events are those of this one.
+
+        They continue from the latest copy that allows `window(start)`, if there is one.
+        """
+        with self._lock:
+            limit = shared - 1 if self._forgotten_before <= start else min(shared - 1, start)
+            copies = {
+                n: one._copy(trace) for n, one in self._copies.items() if one.reached <= limit
+            }
+            if not copies:
+                return Drawings(trace, keeps_copies=True)
+            new = copies[max(copies)]._copy(trace)
+            new._copies = copies
+            if self._forgotten_before <= new.reached:
+                new.changes = self.between(0, new.reached)["changes"]
+                new._forgotten_before = self._forgotten_before
+            return new
+
+    def _keep_copy(self) -> None:
+        """Keep a copy if one is due, and thin out the old ones. Most rewinds are short."""
+        newest = self.reached // COPY_SPACING
+        if newest > max(self._copies, default=0):
+            self._copies[newest] = self._copy(self.trace)
+            self._copies = {
+                number: one
+                for number, one in self._copies.items()
+                if newest - number < 2 * COPIES_PER_SPACING * (number & -number)  # its lowest bit
+            }
+
+    def _copy(self, trace: Trace) -> Drawings:
+        """Return a copy that continues on `trace`. Its only changes are the current figures."""
+        assert isinstance(self._walk, Reconstruction)
+        new = copy(self)
+        new.trace, new._walk, new._lock = trace, self._walk.copy(trace), RLock()
+        new.changes = [Change(self.reached - 1, *shown) for shown in self._shown.items()]
+        new._forgotten_before = self.reached
+        new._declared, new._shown = self._declared.copy(), self._shown.copy()
+        new._shades = {scope: shades.copy() for scope, shades in self._shades.items()}
+        new._ballots, new._commits = self._ballots.copy(), self._commits.copy(trace)
+        new._converted, new._copies = {}, {}
+        return new
 
     def _follow_reports(self, end: int) -> None:
         """Draw the items that real servers report in their status. They have no steps to repeat."""
@@ -215,6 +272,7 @@ class Drawings:
         """Discard the changes that `window(start)` doesn't need, and return their number."""
         with self._lock:
             count, self.changes = len(self.changes), self.window(start)["changes"]
+            self._forgotten_before = max(start, self._forgotten_before)
             return count - len(self.changes)
 
     def _has_steps(self) -> bool:

@@ -135,9 +135,14 @@ class Reconstruction:
         self._reported: dict[NodeId, None] = {}
         """The nodes that have been yielded, in the order of their first appearance."""
 
-    def copy(self) -> Reconstruction:
-        """Return a reconstruction that continues independently from the same event."""
+    def copy(self, trace: Trace | None = None) -> Reconstruction:
+        """Return a reconstruction that continues independently from the same event.
+
+        It may continue on another `trace`, which must have the same events so far, and the same
+        next event, because a step looks one event ahead.
+        """
         new = copy(self)
+        new.trace = self.trace if trace is None else trace
         new._trackers = {name: tracker._copy() for name, tracker in self._trackers.items()}
         new._reported = dict(self._reported)
         return new
@@ -162,21 +167,22 @@ class Reconstruction:
     def trackers(self, end: int) -> Iterator[tuple[AnyEvent, NodeTracker]]:
         """Like `until`, but yield each event together with the affected node's `NodeTracker`."""
         events = self.trace.events
-        for node in self._given or self.trace.nodes:  # clients may have joined
-            if node.id not in self._trackers:
-                self._trackers[node.id] = NodeTracker(
-                    node.saved(), node=node.copy() if self._only(node) else None
-                )
         for seq in range(self.count, min(end, len(events))):
             event = events[seq]
             self.count += 1
             if event.node is not None:
                 if event.node not in self._trackers:
-                    self._trackers[event.node] = NodeTracker()
+                    self._trackers[event.node] = self._new_tracker(event.node)
                 tracker = self._trackers[event.node]
                 if self._apply_event(event, tracker):
                     self._reported[event.node] = None
                     yield event, tracker
+
+    def _new_tracker(self, name: NodeId) -> NodeTracker:
+        node = next((node for node in self._given or self.trace.nodes if node.id == name), None)
+        if node is None:
+            return NodeTracker()
+        return NodeTracker(node.saved(), node=node.copy() if self._only(node) else None)
 
     def alone(self, name: NodeId, end: int) -> Iterator[tuple[AnyEvent, Node, NodeTracker]]:
         """Yield one node's steps and restarts up to `end`, with the node as it was before each.
@@ -185,11 +191,8 @@ class Reconstruction:
         """
         walk = copy(self)
         walk._in_place = False
-        if name in self._trackers:
-            tracker = self._trackers[name]._copy()
-        else:
-            node = next((node for node in self.trace.nodes if node.id == name), None)
-            tracker = NodeTracker(node.saved() if node else {}, node=node)
+        known = self._trackers.get(name)
+        tracker = self._new_tracker(name) if known is None else known._copy()
         for event in self.trace.events[self.count : end]:
             before = tracker.node
             if event.node != name or before is None:

@@ -310,7 +310,7 @@ class ClusterView(ResponsiveWidget):
         if content.get("do") == "ready":
             content["fresh"] = time.monotonic() - self._shown_at < AUTO_SCROLL_S
         if content.get("do") == "why":
-            self._publish(self._explanations.answer(content))
+            self._publish(self._explanations.answer(content, self._publish))
         elif self.feed is not None:
             has_acted = self.feed.handle_message(content)
             if content.get("panel") is False and content["view"] not in self._answered:

@@ -2,7 +2,7 @@
 
 import inspect
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict
 from functools import cached_property
 from typing import Any
@@ -24,6 +24,8 @@ SHARE = 0.1
 """The share of a live view's time that may go into preparing answers."""
 REPLAY_S = 10.0
 """The time budget for counting the decisions of a recorded run."""
+PROGRESS_S = 0.4
+"""How often a view is told how far the rerun for its question has got."""
 SAVED_MAX = 60
 """The most chapters whose answers a page stores."""
 SAVED_DAMAGE_MAX = 20
@@ -96,12 +98,20 @@ class Explanations:
             self._values.prepare(end, budget_s)
             self._credit_s -= time.monotonic() - began
 
-    def answer(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Build the reply to a view's question."""
+    def answer(
+        self, request: Mapping[str, Any], send: Callable[[dict[str, Any]], object] = lambda _: None
+    ) -> dict[str, Any]:
+        """Build the reply to a view's question. If that is slow, `send` gets its progress."""
         disclosure = Disclosure(latest_values("passed"), shows_users_code=True)
+        header = {"type": "why", "to": request["view"], "number": request["number"]}
         with self._values.lock:
-            answer = self._answer(request["question"], disclosure, suggests=True)
-        return {"type": "why", "to": request["view"], "number": request["number"], **answer}
+            answer = self._answer(
+                request["question"],
+                disclosure,
+                suggests=True,
+                report=lambda share: send({**header, "progress": share}),
+            )
+        return {**header, **answer}
 
     def saved(self, seqs: Iterable[int], *, source: bool) -> list[dict[str, Any]] | None:
         """Return the answers at a page's chapters and damage. They never quote a solution."""
@@ -136,9 +146,17 @@ class Explanations:
         ]
 
     def _answer(
-        self, question: Question, disclosure: Disclosure, *, suggests: bool = False
+        self,
+        question: Question,
+        disclosure: Disclosure,
+        *,
+        suggests: bool = False,
+        report: Callable[[float], object] | None = None,
     ) -> dict[str, Any]:
         try:
+            if report is not None:
+                for share in self._history.preparing(int(question["seq"]), PROGRESS_S):
+                    report(share)
             marks = (mark for mark in damage_in(self._trace) if mark.amount > 0)
             damage = [Damage(mark.seq, mark.kind, mark.text, mark.operations) for mark in marks]
             explainer = Explainer(self._history, disclosure, damage)

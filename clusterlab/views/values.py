@@ -81,6 +81,13 @@ class FieldHistory:
         """The reader of the latest window, which the next window may continue."""
         self.lock = RLock()
 
+    def rewound(self, trace: Trace, shared: int) -> FieldHistory:
+        """Return the history of a trace whose first `shared` events are those of this one."""
+        new = FieldHistory(trace)
+        with self.lock:
+            new.checkpoints = self.checkpoints.rewound(trace, shared)
+        return new
+
     def prepare(self, end: int, budget_s: float) -> bool:
         """Work on the checkpoints before event `end`, and return whether they are complete."""
         with self.lock:

@@ -7,14 +7,18 @@ from typing import Any
 
 import pytest
 
-from clusterlab import Cluster, Node, Raft
+from clusterlab import Client, Cluster, Node, Raft, mixed_workload
 from clusterlab.core.cluster import control_of
 from clusterlab.core.errors import BadFault
 from clusterlab.core.faults import Fault, Kill, Pause, Restart
 from clusterlab.live.machine import wait_for
+from clusterlab.protocols.ticket_shop import two_offices
+from clusterlab.replay import drawings as drawings_module
+from clusterlab.replay.drawings import Drawings
 from clusterlab.sim import Simulation
 from clusterlab.views.feeds import feed as feed_module
 from clusterlab.views.feeds.feed import Feed
+from clusterlab.views.values import FieldHistory
 from tests.views.conftest import FIVE, Alarm, FakeCluster, Hello
 
 
@@ -199,7 +203,7 @@ def test_an_exception_in_the_feed_is_reported(
     feed.open("v1")
     monkeypatch.setattr(fake.fake_engine, "_trace", None)
     (error,) = recorder.wait("error")
-    assert error["text"].startswith("The view stopped updating: AttributeError")
+    assert error["text"].startswith("The view stopped updating: TypeError")
     assert error["text"].endswith("Run the cell again.")
 
 
@@ -370,3 +374,64 @@ def test_a_command_in_the_past_rewinds_the_cluster_once(
     else:
         assert (faults, len(cluster.history)) == ([], 1)
         assert "can only be viewed" in recorder.of("error")[0]["text"]
+
+
+@pytest.mark.parametrize("forgotten", [0, 1_200], ids=["whole", "old figures forgotten"])
+def test_a_rewind_keeps_the_work_on_the_events_that_stay(
+    recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch, forgotten: int
+) -> None:
+    monkeypatch.setattr(drawings_module, "COPY_SPACING", 100)
+    shop = Cluster(Raft.group(3), engine="sim")
+    for office in two_offices(west=shop.servers, east=shop.servers[::-1]):
+        shop.add_client(office)
+    shop.run_until(lambda: len(shop.trace) > 1_400)
+    early = shop.mark()
+    shop.add_client(Client("c1", servers=shop.servers, workload=mixed_workload()))
+    shop.kill(shop.leader())
+    shop.run(600)
+    feed = Feed(shop, recorder, 1.0, past_limit=800)
+    feed.drawings.follow(len(shop.trace))
+    feed.drawings.forget_before(forgotten)
+    feed.values.prepare(len(shop.trace), math.inf)
+
+    # The feed notices neither rewind at once, and the name c1 now belongs to another node.
+    shop.rewind(early)
+    shop.add_client(Node("c1"))
+    shop.run(300)
+    late = shop.mark()
+    shop.run(100)
+    shop.rewind(late)
+    feed._catch_up()
+    feed.stop()
+
+    trace, end = shop.trace, len(shop.trace)
+    assert feed.drawings.reached >= (600 if forgotten else 1_400)
+    assert feed.values.checkpoints.count == 1_250
+    (fresh := Drawings(trace)).follow(end)
+    feed.drawings.follow(end)
+    kept, expected = (one.window(end - 800) for one in (feed.drawings, fresh))
+    assert [c for c in kept["changes"] if c.seq >= end - 800] == fresh.between(end - 800, end)[
+        "changes"
+    ]
+    assert {c.node: c.figures for c in kept["changes"] if c.seq < end - 800} == {
+        c.node: c.figures for c in expected["changes"] if c.seq < end - 800
+    }
+    assert feed.values.window(1_300, end, None) == FieldHistory(trace).window(1_300, end, None)
+
+
+def test_figures_that_lag_far_behind_report_their_progress(
+    recorder: MessageRecorder, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in {"FOLLOW_S": 0, "FIRST_FOLLOW_S": 0, "LAG_EVENTS": 100}.items():
+        monkeypatch.setattr(feed_module, name, value)
+    cluster = Cluster(Raft.group(3), engine="sim")
+    cluster.run_until(lambda: len(cluster.trace) > 600)
+    feed = Feed(cluster, recorder, 1.0)
+    feed.sent = len(cluster.trace)
+    while feed.drawings.reached < feed.sent:
+        feed._sent_at = 0.0  # a batch is due
+        feed._push()
+    feed.stop()
+    *shares, last = (batch.get("loading") for batch in recorder.of("records"))
+    assert shares[:2] == [100 / feed.sent, 200 / feed.sent]
+    assert last is None

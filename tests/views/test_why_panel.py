@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from clusterlab import Raft, check_exercise, show
+from clusterlab import Cluster, Raft, check_exercise, show
 from clusterlab.protocols.paxos import Accepted, Acceptor, Promise, Proposal
 from clusterlab.views import explanations
 from clusterlab.views.chapters import find_chapters
@@ -190,3 +190,24 @@ def test_preparing_answers_keeps_to_its_share_of_the_time(monkeypatch, checkpoin
         clock.idle_s += 1 / 60
         view._explanations.accompany({"type": "records"}, 0, counts_decisions=False)
     assert clock.busy_s / clock.monotonic() == pytest.approx(explanations.SHARE, rel=0.1)
+
+
+@pytest.mark.long
+@pytest.mark.browser
+def test_a_long_rerun_shows_its_progress(show_page, monkeypatch):
+    monkeypatch.setattr(explanations, "PROGRESS_S", 0)
+    cluster = Cluster(Raft.group(3), engine="sim")
+    cluster.run_until(lambda: len(cluster.trace) > 600)
+    trace, sent = cluster.trace, []
+    view = show(trace)
+    message = {**replay_message(trace, chapters=()), "why": True}
+    screen = show_page(trace, live=True, message=message, unfold=[])
+    screen.js(f"view.why.ask({{ask: 'role', node: '{cluster.leader()}', seq: 600}})")
+    view.send = sent.append
+    view._receive(None, next(one for one in screen.sent if one["do"] == "why"), None)
+    texts = []
+    for content in sent:
+        screen.send_to_page(json.loads(json.dumps(content)))
+        texts.append(screen.page.locator(".cl-why").inner_text())
+    assert texts[:2] == [f"Rerunning the code to find out: {share}%" for share in (41, 83)]
+    assert "leader" in texts[2]

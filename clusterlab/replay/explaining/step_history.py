@@ -43,6 +43,14 @@ class StepHistory:
         self.old_roles: dict[tuple[NodeId, int], bool] = {}
         """Whether a node's role is outdated at an event, for those that have been asked about."""
 
+    def preparing(self, seq: int, period_s: float) -> Iterator[float]:
+        """Rerun the steps before an event, and yield the share that is done after each period."""
+        end = min(seq, len(self.trace))
+        while self._checkpoints.count < end:
+            self._checkpoints.follow(end, period_s)
+            if self._checkpoints.count < end:
+                yield self._checkpoints.count / end
+
     def _rerun(self, node: NodeId, start: Reconstruction, end: int) -> Iterator[RecordedStep]:
         return starmap(step_at, start.alone(node, end))
 

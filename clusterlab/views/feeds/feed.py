@@ -45,10 +45,12 @@ keep the kernel from hearing that they are back.
 DETAILS_S = 1.0
 """How often the memory and the files of the servers' processes are measured."""
 
-FOLLOW_S, FIRST_FOLLOW_S, REWIND_FOLLOW_S = 0.01, 0.5, 4.0
+FOLLOW_S, FIRST_FOLLOW_S, REWIND_FOLLOW_S = 0.01, 0.5, 1.5
 """The time budgets for computing the nodes' figures: per period, for a new view, after a rewind."""
 FOLLOW_PERIODS_MAX = 25
 """The most periods whose budgets a single batch may use."""
+LAG_EVENTS = 5_000
+"""If the figures are further behind than this, views show how far they have got."""
 
 VIEW_TIMEOUT_S = 150.0
 """A view that sends nothing for this long is considered closed.
@@ -118,15 +120,15 @@ class Feed:
         self._background: BackgroundTask | None = None
         self._old_runs: list[str] = []
         """The IDs of the runs that rewinding has replaced."""
-        self._follow_trace()
+        self._rewinds_seen = len(control_of(cluster).rewinds)
+        trace = cluster.trace
+        self._follow_trace(FieldHistory(trace), Drawings(trace, keeps_copies=True))
         self.playback.join(self)
 
-    def _follow_trace(self) -> None:
-        """Start from the beginning of the cluster's trace. Rewinding replaces that trace."""
-        self._trace = trace = self.cluster.trace
+    def _follow_trace(self, values: FieldHistory, drawings: Drawings) -> None:
+        """Start to follow the trace that these two describe. Rewinding replaces that trace."""
+        self._trace, self.values, self.drawings = drawings.trace, values, drawings
         self._commander.undo_stack = UndoStack(self.cluster)
-        self.values = FieldHistory(trace)
-        self.drawings = Drawings(trace)
         self.moments = Moments(self.drawings, self._slow)
         self._before = State(self.cluster.servers, self.cluster.clients)
         self.sent = self._length = self._drawings_sent = self._marks_sent = 0
@@ -185,14 +187,25 @@ class Feed:
         """If the cluster has a new trace, replace the history in all views."""
         if self.cluster.trace is not (old := self._trace):
             self._old_runs.append(run_id(old))
-            self._follow_trace()
-            self.sent = len(self._trace)
+            self._follow_rewound_trace()
             if self._views:
                 discarded = describe_discarded(
                     old, self._trace, control_of(self.cluster).rewinds[-1]
                 )
                 self.drawings.follow(self.sent, REWIND_FOLLOW_S)
                 self._send_history(None, self.sent, discarded=discarded)
+
+    def _follow_rewound_trace(self) -> None:
+        """Keep the work on the events that have survived all rewinds since the last call."""
+        control = control_of(self.cluster)
+        # Counting before the trace is read ensures that a simultaneous rewind is never missed.
+        seen, self._rewinds_seen = self._rewinds_seen, len(control.rewinds)
+        trace = self.cluster.trace
+        shared = min((place.events for place in control.rewinds[seen:]), default=0)
+        end = len(trace)
+        drawings = self.drawings.rewound(trace, shared, max(0, end - self._past_limit))
+        self._follow_trace(self.values.rewound(trace, shared), drawings)
+        self.sent = end
 
     def open(self, view: str, *, fresh: bool = False) -> None:
         """Register a view, send it the history, and start streaming."""
@@ -358,7 +371,9 @@ class Feed:
         if now_ms != self._sent_ms and playback.get("playback", {}).get("slow"):
             quiet_s = 2 * PERIOD_S  # the view can't predict how the time moves
         periods = min(max(1, (at - self._pushed_at) / PERIOD_S), FOLLOW_PERIODS_MAX)
+        reached = self.drawings.reached
         self.drawings.follow(end, FOLLOW_S * periods)
+        is_loading = reached < self.drawings.reached < end - LAG_EVENTS
         self._pushed_at = time.monotonic()
         drawings = self.drawings.since(self._drawings_sent)
         if end - self.sent > self._past_limit:
@@ -382,6 +397,7 @@ class Feed:
                 "type": "records",
                 "records": records_json(trace.events[self.sent : end]),
                 "drawings": drawings,
+                **({"loading": self.drawings.reached / end} if is_loading else {}),
                 "damage": damage,
                 "clients": list(clients),
                 "starting": starting,

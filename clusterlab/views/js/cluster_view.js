@@ -351,6 +351,7 @@ export class ClusterView {
       this.stage.past = null;
     }
     if (content.drawings) figureHistoryOf(this.past).add(content.drawings);
+    this.loader.liveShare = content.loading;
     if (content.damage) this.damage.add(content.damage);
     this.take(JSON.parse(content.records));
     this.processes.add(content);

@@ -15,6 +15,7 @@ export class Loader {
     this.postponed = null; // a move to an event that hasn't arrived yet: {seq, move}
     this.loaded = !rest; // whether the view has all events and figures
     this.prepared = !rest; // whether the kernel has its checkpoints, too
+    this.liveShare = undefined; // while a running cluster's figures lag far behind, the share that is known
     this.onMessage = (content) => this.receive(content);
     if (!rest) return;
     this.position = { start: left_out, end: rest.end, events: rest.events, figures: drawings.reached };
@@ -74,7 +75,9 @@ export class Loader {
 
   // Write the progress into an element, and say if the moment on display is incomplete.
   describeIn(element) {
-    element.hidden = this.loaded;
+    const isCatchingUp = this.liveShare !== undefined && !this.view.lost;
+    element.hidden = this.loaded && !isCatchingUp;
+    if (isCatchingUp) putText(element, `Loading the nodes' data: ${Math.floor(100 * this.liveShare)}%`);
     if (this.loaded) return;
     const { start, end, events, figures } = this.position;
     const { cursor, timeline, lost } = this.view;

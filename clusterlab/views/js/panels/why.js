@@ -7,6 +7,7 @@ import { WhySheet } from "./why_sheet.js";
 
 const SLOW_MS = 400; // after this long without an answer, the panel says that it is waiting
 const SETTLE_MS = 150; // how long the cursor must rest before the panel asks about the new moment
+const WAITING = "Rerunning the code to find out";
 const INVITATION = "Click a node, a crown, a message or an entry, or choose a question.";
 
 export class WhyPanel {
@@ -123,7 +124,7 @@ export class WhyPanel {
         : this.say("This page has no answer for this moment.");
     }
     if (view.lost) return this.say("The kernel has stopped, so it can't answer. Run the cell again.");
-    this.waiting = setTimeout(() => this.say("Rerunning the code to find out …"), SLOW_MS);
+    this.waiting = setTimeout(() => this.say(`${WAITING} …`), SLOW_MS);
     const asked = { seq: view.cursor.seq, moment: view.cursor.seq, ...question };
     view.channel.send({ do: "why", view: view.id, number: this.number, question: asked });
   }
@@ -150,6 +151,7 @@ export class WhyPanel {
   receive(answer) {
     if (answer.number !== this.number) return;
     clearTimeout(this.waiting);
+    if (answer.progress !== undefined) return this.say(`${WAITING}: ${Math.floor(100 * answer.progress)}%`);
     const { view } = this;
     const isReachable = answer.seq !== null && answer.seq >= view.timeline.records[0].seq;
     if (this.travels && isReachable) this.moveTo(answer.seq);
