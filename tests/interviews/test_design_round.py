@@ -328,6 +328,18 @@ def test_a_failed_draft_shows_its_cause_beside_run_but_not_the_fix():
     assert text.partition("Suggested fix. ")[2][:30] not in shown
 
 
+def test_a_long_run_reports_how_far_it_has_got(monkeypatch):
+    monkeypatch.setattr("clusterlab.design.scoring.run.REPORT_EVENTS", 200)
+    bench, reports = Workbench(SMALL), []
+    bench.review = bench.load(SMALL)
+    ReviewSession(bench, random=Random(0)).work(reports.append)
+    first, *later = reports
+    pattern = re.escape(first) + r" (\d\.\d) s simulated"
+    seconds = [float(re.fullmatch(pattern, text)[1]) for text in later]
+    assert seconds == sorted(seconds)
+    assert seconds[0] < seconds[-1]
+
+
 def test_a_weakness_is_predicted_shown_and_fixed():
     bench = Workbench(SMALL)
     bench.review = bench.load(SMALL)

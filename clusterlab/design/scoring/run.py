@@ -1,7 +1,9 @@
 """A whole run of a design, from the load and the faults to the scorecard."""
 
 import math
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial
 from itertools import pairwise
 from typing import Any, TypeAlias
@@ -83,6 +85,18 @@ class OutOfEvents(Exception):  # noqa: N818 - it isn't anybody's error
     """A run has reached its `events_max`."""
 
 
+REPORT_EVENTS = 20_000
+"""The number of simulated events between two reports of a run's progress."""
+_report: ContextVar[Callable[[float], object]] = ContextVar("report")
+
+
+@contextmanager
+def reporting_runs(report: Callable[[float], object]) -> Iterator[None]:
+    """During the block, let long runs of designs call `report` with their time so far, in ms."""
+    with _report.set(report):
+        yield
+
+
 class _Run(Observer):
     """An observer that also keeps what the users saw, and the load in the measured period."""
 
@@ -97,6 +111,7 @@ class _Run(Observer):
         """Every request that has ended, if a rule needs them."""
         self.events_max = math.inf
         self._readings = 0
+        self._next_report = REPORT_EVENTS
 
     def run_to(self, end_ms: float) -> None:
         sim = self.sim
@@ -112,6 +127,9 @@ class _Run(Observer):
                     self.pressure.add(self.meters.take(), reading_ms)
             if sim.scheduled_events > self.events_max:
                 raise OutOfEvents
+            if sim.scheduled_events >= self._next_report and (report := _report.get(None)):
+                self._next_report = sim.scheduled_events + REPORT_EVENTS
+                report(sim.now_ms)
 
     def _add(self, requests: Collection[Request]) -> None:
         self.outcomes.add(requests)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
 from clusterlab.design.follow_ups.review import Steps
+from clusterlab.design.scoring.run import reporting_runs
 from clusterlab.interviews.design_round.screens import CHANGE, EDIT, Choice, Reply, Screen, Wait
 
 type Dialog[Value] = Generator[Screen, Any, Value]
@@ -77,7 +78,8 @@ class Session:
         """Pass the screens that need no reply, in a front end that has the diagram."""
         while isinstance(prompt := self.screen.prompt, Wait):
             report(prompt.text)
-            self.submit(None)
+            with reporting_runs(lambda ms: report(f"{prompt.text} {ms / 1000:.1f} s simulated")):
+                self.submit(None)
         if prompt == Choice((EDIT,)):
             self.submit(0)
 
