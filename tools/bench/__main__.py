@@ -44,6 +44,7 @@ PARTS = {
     "clock": "clock",
     "rewind": "rewinding",
     "why": "why",
+    "follow-ups": "follow_ups",
     "saving": "saving",
     "exercises": "exercise_checks",
     "room": "lecture_hall",

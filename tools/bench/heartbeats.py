@@ -126,7 +126,13 @@ def expected(beats: int) -> int:
 
 
 def compare_with_simpy(
-    section: Section, plan: BenchPlan, unit: str, due: int, runs: dict[str, Callable[[], RunStats]]
+    section: Section,
+    plan: BenchPlan,
+    unit: str,
+    due: int,
+    runs: dict[str, Callable[[], RunStats]],
+    *,
+    traced_target: str = "≥ 1x",
 ) -> None:
     """Measure all runs and SimPy's in turns, each of which must get `due` done.
 
@@ -139,7 +145,7 @@ def compare_with_simpy(
         assert {run.done for run in found} == {due}, f"{name} did a different amount of work"
         rates[name] = [run.done / run.cpu_s for run in found]
     peer = f"SimPy {version('simpy')}", rates.pop("SimPy", [])
-    targets = {next(iter(rates)): "≥ 1x", [*rates][-1]: "≥ 2x"}
+    targets = {next(iter(rates)): traced_target, [*rates][-1]: "≥ 2x"}
     for name, values in rates.items():
         section.add(name, unit, values, *peer, targets.get(name, ""))
 
@@ -155,7 +161,7 @@ def measure(plan: BenchPlan) -> Section:
         "SimPy": lambda: simpy(beats),
         "no trace": lambda: ours(beats, record=False),
     }
-    compare_with_simpy(section, plan, "messages/s", expected(beats), runs)
+    compare_with_simpy(section, plan, "messages/s", expected(beats), runs, traced_target="≥ 4x")
     section.notes.append(
         f"{expected(beats):,} messages in each run, the same number in both; median (range) of "
         "interleaved rounds. SimPy: a Store per node, a process per message, and no trace."

@@ -57,6 +57,7 @@ def _costs(engine: str, writes: int) -> tuple[int, dict[str, float]]:
         view: Any = watch(cluster)
         view.send = lambda *_: None
         view.feed.handle_message({"do": "ready", "view": "page", "no_slow_motion": True})
+        view.feed.drawings.follow(len(cluster.trace))  # as if it had been open all along
         costs["through a view"] = _median_s(cluster, from_view)
         view.close()
     return events, costs

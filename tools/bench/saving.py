@@ -5,7 +5,7 @@ from functools import partial
 from pathlib import Path
 
 from clusterlab import Client, Cluster, MultiPaxos, Raft, Trace, mixed_workload, save_html, show
-from clusterlab.core.node import Message, Node, NodeId, Timer, durable
+from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
 from tools.bench.machine import BenchPlan, timed
 from tools.bench.release import OURS, RELEASE, side_by_side, versions
 from tools.bench.results import Section
@@ -40,21 +40,27 @@ def _add_large_clusters(section: Section, plan: BenchPlan) -> None:
     """Compare the cost of an event in a large cluster with that in a tenth of the cluster."""
     large = 20 if plan.quick else 500
     small = large // 10
-    runs = {f"{count} nodes": partial(costs_per_event, count) for count in (small, large)}
-    of_small, of_large = plan.interleave("gossip", 1 if plan.quick else 3, runs).values()
-    for way in of_large[0]:
-        ours, peer = [one[way] for one in of_large], [one[way] for one in of_small]
-        label = f"gossip among {large}: {way}"
-        section.add(label, "µs per event", ours, f"{small} nodes", peer, "≤ 2x")
-    section.notes.append("Gossip: for 2 s, each node tells a random peer its latest version.")
+    for rumor, case in {"a version": (Gossiper, 2000), "a table": (TableGossiper, 500)}.items():
+        runs = {f"{n} nodes": partial(costs_per_event, *case, n) for n in (small, large)}
+        of_small, of_large = plan.interleave("gossip", 1 if plan.quick else 3, runs).values()
+        for way in of_large[0]:
+            ours, peer = [one[way] for one in of_large], [one[way] for one in of_small]
+            label = f"gossip of {rumor} among {large}: {way}"
+            section.add(label, "µs per event", ours, f"{small} nodes", peer, "≤ 2x")
+    section.notes.append(
+        "Gossip: for 2 s, each node tells a random peer the latest version, or for 0.5 s, "
+        "it sends a membership table with a heartbeat counter for every node."
+    )
 
 
-def costs_per_event(node_count: int) -> dict[str, float]:
+def costs_per_event(
+    cls: type[Gossiper | TableGossiper], run_ms: int, node_count: int
+) -> dict[str, float]:
     """The CPU time (µs) that each event of a gossip run takes to load, and to save as a page."""
     names = [f"n{number}" for number in range(1, node_count + 1)]
-    nodes = [Gossiper(name, peers=tuple(peer for peer in names if peer != name)) for name in names]
+    nodes = [cls(name, peers=tuple(peer for peer in names if peer != name)) for name in names]
     with Cluster(nodes, engine="sim") as cluster:
-        cluster.run(2000)
+        cluster.run(run_ms)
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "run")
         cluster.trace.save(path)
@@ -92,6 +98,33 @@ class Gossiper(Node):
 
     def on_rumor(self, src: NodeId, m: Rumor) -> None:
         self.version = max(self.version, m.version)
+
+
+class Table(Message):
+    """The latest heartbeat that the sender knows of each node."""
+
+    heartbeats: dict[NodeId, int]
+
+
+class TableGossiper(Node):
+    """A node that spreads its whole membership table, so its messages grow with the cluster."""
+
+    peers: tuple[NodeId, ...]
+    heartbeats: dict[NodeId, int] = volatile({})
+
+    def on_start(self) -> None:
+        self.heartbeats = dict.fromkeys((self.id, *self.peers), 0)
+        self.set_timer(GossipDue(), (80, 120))
+
+    def on_gossip_due(self, t: GossipDue) -> None:
+        self.heartbeats[self.id] += 1
+        self.send(self.choose(self.peers), Table(self.heartbeats))
+        self.set_timer(t, (80, 120))
+
+    def on_table(self, src: NodeId, m: Table) -> None:
+        for name, count in m.heartbeats.items():
+            if count > self.heartbeats[name]:  # noqa: PLR1730 - write only what is newer
+                self.heartbeats[name] = count
 
 
 def costs_of_saving(name: str, length: int) -> dict[str, float]:
