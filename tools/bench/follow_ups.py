@@ -35,14 +35,18 @@ def measure(plan: BenchPlan) -> Section:
 
 def _waits_s(design: Design) -> tuple[list[float], float]:
     """Return the time before each screen that needs a reply, and the longest between reports."""
-    session = ReviewSession(Workbench(None, review=Review(design)), random=Random(0))
-    waits, silences = [], []
+    review = Review(design)
+    session = ReviewSession(Workbench(None, review=review), random=Random(0))
+    waits: list[float] = []
+    silences: list[float] = []
+    reports: list[float] = []
     while not session.is_over:
-        reports = [time.process_time()]
+        reports[:] = [time.process_time()]
         if waits:
             session.submit(0)
-        session.work(lambda _, reports=reports: reports.append(time.process_time()))
+        session.work(lambda _: reports.append(time.process_time()))
         reports.append(time.process_time())
         waits.append(reports[-1] - reports[0])
         silences += [later - earlier for earlier, later in pairwise(reports)]
+    assert all(map(review.has_run, review.follow_ups)), "an interrupt has ended the review early"
     return waits, max(silences)
