@@ -87,7 +87,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=int,
         default=os.cpu_count() or 1,
         metavar="N",
-        help="the number of worker processes (default: one per CPU)",
+        help="the most worker processes to use (default: one per CPU)",
     )
     parser.add_argument(
         "--address", help="run the seeds on the Ray cluster at this address (local starts one here)"

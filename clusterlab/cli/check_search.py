@@ -14,7 +14,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
 from clusterlab.fuzz.complete_search import decisive_search
-from clusterlab.fuzz.effort import USUAL_CLUSTERS_SHARE, default_runs
+from clusterlab.fuzz.effort import USUAL_CLUSTERS_SHARE, default_effort
 from clusterlab.fuzz.gaps import KEPT_DISKS, assumes_kept_disks
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.report import FuzzReport, Progress, with_variants
@@ -63,13 +63,14 @@ def _search_all(options: argparse.Namespace, show: _Show) -> Searched:
     report, for_variants = None, options
     if options.seconds is None and options.runs is None and options.seeds is None:
         options, for_variants = copy(options), copy(options)
-        runs = default_runs(models, variants)
+        runs, is_short = default_effort(models, variants)
         if not is_deep(options):
             options.seeds = for_variants.seeds = max(SEEDS_MIN, SEEDS_PER_RUN * runs)
         elif variants:
             options.runs, for_variants.runs = ceil(runs * USUAL_CLUSTERS_SHARE), runs
         else:
             options.runs = runs
+            options.workers = min(options.workers, 1) if is_short else options.workers
             report = decisive_search(models, runs, first_seed=options.first_seed)
     variants_share = VARIANTS_SHARE if variants else 0.0
     labs_share = LABS_SHARE if has_lab else 0.0

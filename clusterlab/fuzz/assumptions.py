@@ -20,7 +20,7 @@ from clusterlab.core.trace import Trace
 from clusterlab.fuzz.combined_search import deep_search
 from clusterlab.fuzz.complete_search import decisive_search
 from clusterlab.fuzz.early_faults import run_with_early_faults
-from clusterlab.fuzz.effort import default_runs
+from clusterlab.fuzz.effort import default_effort
 from clusterlab.fuzz.loop_search import may_loop
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import model_for_seed
@@ -189,7 +189,10 @@ def search_assumptions(
     models: Sequence[Model], runs: int | None, *, first_seed: int = 0, workers: int = 1
 ) -> AssumptionsReport:
     """Run the deep search on some models, and again without each of their assumptions."""
-    may_end_early, runs = runs is None, default_runs(models) if runs is None else runs
+    may_end_early = runs is None
+    if runs is None:
+        runs, is_short = default_effort(models)
+        workers = min(workers, 1) if is_short else workers
     searcher = _Searcher(runs, first_seed=first_seed, workers=workers, may_end_early=may_end_early)
     try:
         declared = searcher.decide(models)

@@ -9,6 +9,7 @@ of **behaviors** in the trial runs: their handler paths and abstract states (see
 """
 
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from clusterlab.check.model.model import Model
 from clusterlab.fuzz.parallel import run_and_measure
@@ -32,15 +33,25 @@ TRIAL_SEEDS = range(0, -6, -1)
 RUNS_MIN, RUNS_MAX = 50, 500
 PROGRAM_RUNS = 50
 """A program's runs start processes, so their events say little about their cost."""
+SHORT_SHARE = 0.15
+"""A search with less than this share of the greatest effort gains little from worker processes."""
 
 
-def default_runs(models: Sequence[Model], variants: Sequence[Model] = ()) -> int:
-    """Return the number of runs for the deep search of some models, or else of their variants.
+class Effort(NamedTuple):
+    """The size of a deep search."""
+
+    runs: int
+    is_short: bool
+    """Whether starting worker processes would cost about as much as the runs."""
+
+
+def default_effort(models: Sequence[Model], variants: Sequence[Model] = ()) -> Effort:
+    """Return the effort for the deep search of some models, or else of their variants.
 
     Only a built-in protocol has variants. Its models get `USUAL_CLUSTERS_SHARE` of their runs.
     """
     if any(map(runs_programs, (*models, *variants))):
-        return PROGRAM_RUNS
+        return Effort(PROGRAM_RUNS, is_short=False)
     usual = [run_and_measure(models, seed) for seed in TRIAL_SEEDS]
     varied = [run_and_measure(variants, seed) for seed in TRIAL_SEEDS if variants]
     budget, share = (TARGET_EVENTS, USUAL_CLUSTERS_SHARE) if variants else (_events_for(usual), 1)
@@ -51,7 +62,8 @@ def default_runs(models: Sequence[Model], variants: Sequence[Model] = ()) -> int
     events = per_run(lambda trial: trial.events) + EVENTS_PER_RUN
     copies = per_run(lambda trial: trial.copied_objects)
     runs = max(RUNS_MIN, min(RUNS_MAX, round(budget / events / 10) * 10))
-    return max(1, min(runs, int(COPIED_OBJECTS / max(copies, 1))))
+    runs = max(1, min(runs, int(COPIED_OBJECTS / max(copies, 1))))
+    return Effort(runs, runs * (events / EVENTS_MAX + copies / COPIED_OBJECTS) < SHORT_SHARE)
 
 
 def _events_for(trials: Sequence[SeedResult]) -> int:

@@ -11,7 +11,7 @@ import pytest
 
 from clusterlab import Trace, cli
 from clusterlab.check.invariants import raft
-from clusterlab.fuzz.effort import default_runs
+from clusterlab.fuzz.effort import default_effort
 from clusterlab.fuzz.scenario import play_scenario
 from clusterlab.fuzz.targets import find_models, find_variants
 
@@ -79,6 +79,17 @@ def test_a_failing_seed_is_shrunk_to_a_counterexample(tmp_path, command):
     assert found.violation is not None
     assert len(found.path) == 2
     assert Trace.load(scenario.with_suffix(".jsonl")).digest() == found.trace.digest()
+
+
+def default_runs(*searches):
+    return default_effort(*searches).runs
+
+
+def test_a_short_default_check_starts_no_workers(command, monkeypatch):
+    monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MAX", 2)
+    monkeypatch.setattr("clusterlab.fuzz.effort.RUNS_MIN", 1)
+    monkeypatch.setattr("clusterlab.fuzz.parallel._pool", Mock(side_effect=AssertionError))
+    assert "Safety HELD" in command("check", "tests.shelf.two_phase_commit:MODEL", "--workers", "2")
 
 
 def test_the_default_check_does_the_same_work_however_fast_time_passes(command, monkeypatch):
