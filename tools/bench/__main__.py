@@ -1,7 +1,7 @@
 """`python -m tools.bench [--only sim,live,...] [--quick] [--json FILE]`.
 
 Run the benchmarks while the machine is otherwise idle. If a benchmark has several rounds,
-docs/performance.md gives their median, and a range there covers the benchmark's different cases.
+docs/performance.md gives their median.
 """
 
 import argparse
