@@ -32,7 +32,7 @@ def cpu_s(name: str, *options: str) -> float:
 def measure(plan: BenchPlan) -> Section:
     """Run each check with both versions at the same time."""
     section = Section("The default check (CPU time)")
-    effort = ("--runs", "1", "--workers", "1") if plan.quick else ("--workers", WORKERS)
+    effort = ("--runs", "2", "--workers", "1") if plan.quick else ("--workers", WORKERS)
     with versions(section) as paths:
         for label, (arguments, target) in CHECKS.items():
             plan.on_progress(f"checking {label}")
