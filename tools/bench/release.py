@@ -40,7 +40,8 @@ def versions(section: Section, release: str = RELEASE) -> Iterator[dict[str, str
         yield {OURS: str(ROOT)}
         return
     with checkout(release, "clusterlab", "labs", "solutions") as folder:
-        compileall.compile_dir(folder / "clusterlab", quiet=1)  # as an installation does
+        for root in (ROOT, folder):  # as an installation does
+            compileall.compile_dir(root / "clusterlab", quiet=1)
         yield {OURS: str(ROOT), release: os.pathsep.join([str(folder), str(ROOT)])}
 
 
