@@ -2,6 +2,7 @@ from .check.explore import explore as explore
 from .check.model.bounds import Bounds as Bounds
 from .check.model.faults import Faults as Faults
 from .check.model.model import Model as Model
+from .check.outcomes import what_can_happen as what_can_happen
 from .check.properties import always as always
 from .check.properties import always_step as always_step
 from .check.properties import eventually as eventually

@@ -410,6 +410,29 @@ class Node(NodeBase, NodeHooks):
         """
         return None
 
+    def possible_outcomes(self, now: Any) -> Mapping[str, Callable[[Any], object]]:  # noqa: ARG002 - for subclasses
+        """Return the outcomes that `what_can_happen` and a view's button ask about.
+
+        Override this method in your protocol. It must not modify the node. The answer lists the
+        outcomes of all nodes, and each text only once.
+
+        Args:
+            now: The whole cluster at the moment of the question, as a `GlobalState`.
+
+        Returns:
+            A condition for each outcome's text, such as
+            `{"All are done": lambda later: all(node.done for node in later.nodes)}`.
+        """
+        return {}
+
+    def facts_to_remember(self) -> Iterable[Hashable]:
+        """Return facts that an outcome depends on even after this node has forgotten them.
+
+        A Paxos acceptor returns its latest vote. A condition of `possible_outcomes` finds the
+        facts of all nodes, from the whole run so far, in the set `later.ghost`.
+        """
+        return ()
+
     # --- Methods that the engines use ---
 
     def state(self) -> dict[str, Any]:

@@ -30,7 +30,9 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.message import Tag
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.outcomes import ClusterState, Goal
 from clusterlab.core.quorum import Flexible, is_majority
+from clusterlab.protocols import paxos_outcomes
 from clusterlab.protocols.paxos_narrator import PaxosNarrator
 
 __all__ = [
@@ -280,6 +282,14 @@ class Acceptor(Node):
             draw.Value("accepted", value, version=ballot),
             draw.Vote(ballot, value, None if promised is None else self.promised),
         ]
+
+    def possible_outcomes(self, now: ClusterState) -> dict[str, Goal]:
+        """Ask which values can be chosen, and whether two can."""
+        return paxos_outcomes.outcomes(now, Propose, {Acceptor, Learner, Proposer, Paxos})
+
+    def facts_to_remember(self) -> list[paxos_outcomes.Vote]:
+        """Return the latest vote, which still counts after a later one has replaced it."""
+        return paxos_outcomes.latest_vote(self)
 
 
 class Learner(Node):

@@ -24,6 +24,7 @@ from clusterlab.sim.world import World
 
 MOVE_MS = 20.0
 """The time between moves. This spaces out the events in diagrams, and doesn't model latency."""
+INSTANT = Network(delay_ms=(0, 0))
 
 
 def apply_move(world: World, host: Host, move: Move) -> None:
@@ -75,13 +76,8 @@ class ScriptedRun(Observer):
     """Drives a world in which only the given moves happen."""
 
     def __init__(self, nodes: Iterable[Node], clock: BoundedClock, **meta: Any) -> None:
-        self.world = world = World(nodes, network=Network(delay_ms=(0, 0)), start=False)
-        world.random, world.observers = _Midpoint(), (self,)
-        self._clock = clock
-        self._ticks = 0
-        self._crash_after: int | None = None
-        """If the node crashes during this step, the number of effects that it completes first."""
-        self._partition_groups: tuple[tuple[NodeId, ...], ...] = ()
+        world = World(nodes, network=INSTANT, start=False)
+        self._drive(world, clock)
         all_nodes = world.trace.nodes
         try:
             clients = [node.id for node in all_nodes if node.status().get("role") == "client"]
@@ -97,6 +93,15 @@ class ScriptedRun(Observer):
             "classes": self.world.trace.meta["classes"],
             **meta,
         }
+
+    def _drive(self, world: World, clock: BoundedClock) -> None:
+        self.world = world
+        world.random, world.observers = _Midpoint(), (self,)
+        self._clock = clock
+        self._ticks = 0
+        self._crash_after: int | None = None
+        """If the node crashes during this step, the number of effects that it completes first."""
+        self._partition_groups: tuple[tuple[NodeId, ...], ...] = ()
 
     def run_moves(
         self, start_moves: Sequence[Move], moves: Sequence[Move], clocks: Sequence[int] = ()

@@ -1,0 +1,75 @@
+"""Calls the code with which a class declares its outcomes, and reports mistakes in it."""
+
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from typing import Any
+
+from clusterlab.check.global_state import GlobalState
+from clusterlab.core.errors import ScenarioError, error_location
+from clusterlab.core.node import Node
+from clusterlab.core.outcomes import Goal
+
+EXAMPLE = '{"All are done": lambda later: all(node.done for node in later.nodes)}'
+
+
+def declares_outcomes(node: Node) -> bool:
+    """Whether a node's class has outcomes to ask about."""
+    return type(node).possible_outcomes is not Node.possible_outcomes
+
+
+def goals_of(nodes: Iterable[Node], now: GlobalState) -> dict[str, Goal]:
+    """Return the outcomes that the nodes declare, by their text."""
+    goals: dict[str, Goal] = {}
+    for node in nodes:
+        name = f"{type(node).__name__}.possible_outcomes"
+        declared: object = _call(name, node.possible_outcomes, now)
+        if not isinstance(declared, Mapping) or not all(
+            isinstance(text, str) and callable(condition) for text, condition in declared.items()
+        ):
+            raise ScenarioError(
+                f"{name} returned {repr(declared)[:80]}, but it must return a function for each "
+                f"outcome's text, as in {EXAMPLE}."
+            )
+        for text, condition in declared.items():
+            goals.setdefault(text, condition if isinstance(condition, Goal) else Goal(condition))
+    return goals
+
+
+def holds(text: str, goal: Goal, state: GlobalState) -> bool:
+    """Evaluate an outcome's condition."""
+    state.messages_were_read = False
+    result = _call(f"The outcome {text!r}", goal.condition, state)
+    if state.messages_were_read:
+        raise ScenarioError(
+            f"The outcome {text!r} reads `messages`, but any message may be lost or duplicated. "
+            "Write the condition in terms of the nodes' fields."
+        )
+    if not isinstance(result, bool):
+        raise ScenarioError(
+            f"The outcome {text!r} returned {repr(result)[:80]}, but it must return True or False."
+        )
+    return result
+
+
+def checked_facts(node: Node) -> frozenset[Hashable]:
+    """Return a node's `facts_to_remember`."""
+    name = f"{type(node).__name__}.facts_to_remember"
+    facts = _call(name, node.facts_to_remember)
+    try:
+        return frozenset(facts)
+    except TypeError:
+        raise ScenarioError(
+            f"{name} returned {repr(facts)[:80]}, but it must return a list of hashable values, "
+            "such as [(self.id, self.vote)]."
+        ) from None
+
+
+def _call(name: str, function: Callable[..., Any], *arguments: Any) -> Any:
+    try:
+        return function(*arguments)
+    except Exception as error:
+        hint = "Fix it, and ask again."
+        if isinstance(error, AttributeError) and isinstance(error.obj, Node):
+            hint = f"If only some nodes have that field, select them with `having({error.name!r})`."
+        raise ScenarioError(
+            f"{name} raised {type(error).__name__} ({error}){error_location(error)}. {hint}"
+        ) from error
