@@ -97,9 +97,11 @@ def sends(dst: NodeId, msg: Message) -> Assertion:
         sent = [e.msg for e in effects if isinstance(e, Send) and e.dst == dst]
         if msg in sent or repr(msg) in map(repr, sent):
             return ""
-        return (
-            f"{node.id} should send {format_value(msg)} to {dst}, but it {_describe_sends(effects)}"
-        )
+        others = [e.dst for e in effects if isinstance(e, Send) and repr(e.msg) == repr(msg)]
+        did = _describe_sends(effects)
+        if others and not sent:
+            did = f"sends that only to {join_with_and(others)}"
+        return f"{node.id} should send {format_value(msg)} to {dst}, but it {did}"
 
     return assertion
 

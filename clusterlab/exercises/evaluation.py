@@ -110,6 +110,7 @@ def evaluate(
         extra_effects = recorder.effects_beyond(reference_class(answer))
         grading = grading._replace(
             extra_effects=extra_effects,
+            unlike_fields=recorder.fields_unlike(reference_class(answer)),
             has_raised=recorder.has_raised,
             called_in_failure=sorted(evaluation.called_in_failure()),
         )

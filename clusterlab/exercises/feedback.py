@@ -88,6 +88,8 @@ class Grading(NamedTuple):
     """Those of them that the counterexample calls, or all of them if there is none."""
     extra_effects: Sequence[str] = ()
     """If it has other parts, what the answer does and the teacher's doesn't: "sends a message"."""
+    unlike_fields: Sequence[str] = ()
+    """The fields in which the answer stores other values than the solution, in the same call."""
     has_raised: bool = False
     """Whether a call of the answer raised an error, so that `extra_effects` may be incomplete."""
     failed_tests: Sequence[str] = ()

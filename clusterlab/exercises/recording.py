@@ -26,6 +26,8 @@ CALLS_MAX = 20_000
 """The maximum number of distinct calls to record."""
 ASKED_AGAIN = 4_000
 """Roughly how many recorded calls are replayed to find out whether a field matters."""
+COMPARED_MAX = 300
+"""How many recorded calls are replayed to compare the values that two classes store."""
 _EFFECTS = {
     Send.__name__: "sends a message",
     SetTimer.__name__: "sets a timer",
@@ -183,6 +185,16 @@ class Recorder:
                 extra -= _effects(other, call, _replay(other, call))
         return sorted(extra)
 
+    def fields_unlike(self, other: type[Any]) -> list[str]:
+        """The fields that a recorded call and another class both change, but to other values."""
+        calls = [call for call in self.calls.values() if call.node is not None]
+        names = set[str]()
+        for call in calls[:COMPARED_MAX]:
+            if ours := _changes(self._answer, call, call.outcome):
+                theirs = _changes(other, call, _replay(other, call))
+                names |= {name for name in ours.keys() & theirs if ours[name] != theirs[name]}
+        return sorted(names)
+
     @property
     def has_raised(self) -> bool:
         """Whether any recorded call raised an exception."""
@@ -257,10 +269,18 @@ def _effects(cls: type[Node], call: Call, outcome: Any) -> set[str]:
     """The kinds of side effect in the outcome that a class had in a call."""
     if isinstance(outcome, _Raised):
         return set()
-    _, effects, (_, *values) = outcome
-    before, after = vars(call.node), zip(_field_names(cls), values, strict=True)
-    kinds = {f"changes `{name}`" for name, value in after if value != _field(before.get(name))}
+    _, effects, _ = outcome
+    kinds = {f"changes `{name}`" for name in _changes(cls, call, outcome)}
     return kinds | {words for kind, words in _EFFECTS.items() if kind in map(_kind, effects)}
+
+
+def _changes(cls: type[Node], call: Call, outcome: Any) -> dict[str, Any]:
+    """A key for the new value of each field that a class changed in a call."""
+    if isinstance(outcome, _Raised):
+        return {}
+    _, _, (_, *values) = outcome
+    before, after = vars(call.node), zip(_field_names(cls), values, strict=True)
+    return {name: value for name, value in after if value != _field(before.get(name))}
 
 
 def _kind(effect: str) -> str:

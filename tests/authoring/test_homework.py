@@ -733,6 +733,17 @@ def test_the_evidence_for_part_2_is_its_own_mistake_if_part_1_has_a_syntax_error
     assert "should send Grant()" in verdict.sentence
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("stored", "read"), [("(m.stamp, src)", "peer for _, peer"), ("src[1:]", "'n' + n for n")]
+)
+def test_part_2_is_in_doubt_if_both_parts_keep_a_given_field_in_their_own_way(course, stored, read):
+    use_course(course)
+    code = PARTS.format(first=FIRST[True], second=f"[{read} in self.deferred]")
+    code = code.replace("append(src)", f"append({stored})").replace('"inside"', '"never"')
+    assert "keeps other values in `deferred`" in grade(code, "60/release").grading.doubt
+
+
 STARTS = {
     "declared": "owed: list = volatile(None)\n    def on_start(self):\n        self.owed = []",
     "undeclared": "def on_start(self):\n        self.owed = []",

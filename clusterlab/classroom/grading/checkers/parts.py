@@ -4,8 +4,9 @@ A part passes if it passes as it is, or with the teacher's version of the other 
 its failure with the teacher's version counts, unless it shares something with another part:
 
 - Code, such as a helper. The failure then counts only if the other part is shown to work.
-- State, such as a field that the student has added, which the teacher's version doesn't update.
-  The failure then counts only if it happens without running the other part.
+- State that the teacher's version doesn't keep in the same way, such as a field that the student
+  has added, or fills with other values. The failure then counts only if it happens without running
+  the other part.
 
 A failure that doesn't count gets a `doubt`, which names what is shared and leaves the grade blank.
 """
@@ -50,6 +51,12 @@ type Check = Callable[[Exercise, tuple[str, ...], str], Checked]
 
 def verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check) -> Feedback:
     """Return the verdict on one part, without the blame for the others."""
+    verdict = _verdict_on_part(exercise, source, only, check)
+    # These may include fields that only the teacher's code names.
+    return replace(verdict, grading=verdict.grading._replace(unlike_fields=()))
+
+
+def _verdict_on_part(exercise: Exercise, source: Source, only: str, check: Check) -> Feedback:
     whole, answer, classes = check(exercise, (), only)
     if whole.ok or not whole.grading.begun or not other_parts(exercise):
         return whole
@@ -110,6 +117,9 @@ class _Failure:
             return f"It shares {_listed(fields & theirs)} with the answer to {part.name}"
         if effect := self._extra_effect(part, theirs):
             return f"It may rely on the answer to {part.name}, which {effect}, unlike the teacher's"
+        if unlike := self._unlike_fields(part, theirs):
+            how = f"keeps other values in {_listed(unlike)} than the teacher's"
+            return f"It may rely on the answer to {part.name}, which {how}"
         test = test_named_in(self.exercise, self.alone)
         may_pass = test and test != test_named_in(self.exercise, self.whole)
         if may_pass and self.check(self.exercise, (), test).verdict.ok:
@@ -171,6 +181,18 @@ class _Failure:
         ours = self.exercise
         both = part._replace(tests=(*part.tests, *ours.tests), checks=(*part.checks, *ours.checks))
         return self.check(both, ours.methods, "").verdict.ok
+
+    def _unlike_fields(self, part: Exercise, names: set[str]) -> set[str]:
+        """The given fields that both parts use, and that the other part fills in its own way."""
+        shared = self._ours & names & {*part.base._durable, *part.base._volatile}
+        if not shared or self.whole.sentence == self.alone.sentence:
+            return set()
+        # A test that fails would end the check, perhaps before a field has been filled.
+        halves = part._replace(checks=()), part._replace(tests=())
+        verdicts = (
+            self.check(half, (), "").verdict for half in halves if half.tests or half.checks
+        )
+        return shared & {name for verdict in verdicts for name in verdict.grading.unlike_fields}
 
     def _extra_effect(self, part: Exercise, names: set[str]) -> str:
         """Something that the student's version of another part does, and the teacher's doesn't."""
