@@ -291,6 +291,11 @@ def _refuse_keywords(keywords: Mapping[str, Any]) -> None:
 
 
 def _explore(model: Model, **options: Any) -> Report:
+    if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
+        raise ScenarioError(
+            "The model checker can't keep `delay_max_ms` together with `clock_ratio`, because its "
+            "timers don't drift. Remove `clock_ratio`, or use `fuzz_model`."
+        )
     return with_dict_order_if_needed(partial(_explore_once, model, **options))
 
 
@@ -305,11 +310,6 @@ def _explore_once(
     stops_at_messages: bool = False,
 ) -> Report:
     bounds = model.bounds
-    if model.faults.delay_max_ms is not None and (model.faults.clock_ratio or 1) > 1:
-        raise ScenarioError(
-            "The model checker can't keep `delay_max_ms` together with `clock_ratio`, because its "
-            "timers don't drift. Remove `clock_ratio`, or use `fuzz_model`."
-        )
     servers, nodes, invoke = _nodes_and_operations(model)
     properties = with_replica_invariants(_safety_properties(model), nodes)
     must_apply = () if allow_vacuous or bounds.goal is not None else properties
@@ -360,12 +360,7 @@ def _explore_once(
         report.evidence += (states, states._replace(sought="deadlock")) if checked else (states,)
     if report.trace is not None and not model.faults.loses_messages and not delay_max_ms:
         report.remark = _describe_early_timer(report.trace)
-    if report.verdict == "holds":
-        unmet = _unmet_preconditions(must_apply, step_table)
-        require_all_applicable(must_apply, nodes, unmet)
-        report.vacuous_checks = tuple(describe_vacuous(must_apply, unmet))
-    elif report.verdict == "not finished" and not report.interrupted:
-        require_all_applicable(must_apply, nodes, _unmet_preconditions(must_apply, step_table))
+    _check_vacuity(report, must_apply, step_table)
     if check_determinism:
         report.determinism_problems = (
             quick_determinism_check(nodes, invoke)
@@ -373,6 +368,15 @@ def _explore_once(
             or check_iteration_order(step_table.computed_steps())
         )
     return report
+
+
+def _check_vacuity(report: Report, properties: Sequence[Property], step_table: StepTable) -> None:
+    """Refuse a property that can't apply, and list those whose precondition never held."""
+    if report.verdict in ("holds", "not finished") and not report.interrupted:
+        unmet = _unmet_preconditions(properties, step_table)
+        require_all_applicable(properties, step_table.initial_nodes, unmet)
+        if report.verdict == "holds":
+            report.vacuous_checks = tuple(describe_vacuous(properties, unmet))
 
 
 def _with_loops(report: Report, model: Model, states_max: int, progress: ProgressHook) -> Report:

@@ -4,7 +4,7 @@ import argparse
 import sys
 from copy import copy
 from dataclasses import replace
-from math import ceil, inf
+from math import inf
 from typing import NamedTuple, Protocol
 
 from clusterlab.check.model.model import Model
@@ -14,7 +14,7 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.exercises.changed_methods import LabFinding, exercises_about, lab_finding
 from clusterlab.fuzz import combined_search, fuzzer, targets
 from clusterlab.fuzz.complete_search import decisive_search
-from clusterlab.fuzz.effort import USUAL_CLUSTERS_SHARE, default_effort
+from clusterlab.fuzz.effort import default_effort
 from clusterlab.fuzz.gaps import KEPT_DISKS, assumes_kept_disks
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.report import FuzzReport, Progress, with_variants
@@ -60,14 +60,14 @@ def _search_all(options: argparse.Namespace, show: _Show) -> Searched:
     variants = () if options.variants else targets.find_variants(*selection)
     cls = None if options.variants else targets.user_class(options.what)
     has_lab = cls is not None and is_deep(options) and bool(exercises_about(cls))
-    report, for_variants = None, options
+    report = None
     if options.seconds is None and options.runs is None and options.seeds is None:
-        options, for_variants = copy(options), copy(options)
+        options = copy(options)
         runs, is_short = default_effort(models, variants)
         if not is_deep(options):
-            options.seeds = for_variants.seeds = max(SEEDS_MIN, SEEDS_PER_RUN * runs)
+            options.seeds = max(SEEDS_MIN, SEEDS_PER_RUN * runs)
         elif variants:
-            options.runs, for_variants.runs = ceil(runs * USUAL_CLUSTERS_SHARE), runs
+            options.runs = runs
         else:
             options.runs = runs
             options.workers = min(options.workers, 1) if is_short else options.workers
@@ -77,7 +77,7 @@ def _search_all(options: argparse.Namespace, show: _Show) -> Searched:
     if report is None:
         report = _search(options, models, 1 - variants_share - labs_share, show)
     if variants and not _is_over(report):
-        more = _search(for_variants, variants, variants_share, show, is_first=False)
+        more = _search(options, variants, variants_share, show, is_first=False)
         if more.violation is not None:
             return Searched(more, is_of_variants=True)
         report = with_variants(report, more)

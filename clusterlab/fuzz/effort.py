@@ -20,10 +20,6 @@ EVENTS_MIN, EVENTS_MAX = 64_000, 800_000
 """The events in the first phase of a deep search. All phases take about four times as long."""
 BEHAVIORS_MAX = 50
 """A model with this many behaviors gets `EVENTS_MAX`. Raft has about 60, and Paxos about 20."""
-TARGET_EVENTS = 360_000
-"""The events for a built-in protocol, whose invariants catch a mistake before it does damage."""
-USUAL_CLUSTERS_SHARE = 0.5
-"""If a protocol has variants, its usual clusters get fewer runs, since fewer mistakes need them."""
 EVENTS_PER_RUN = 300
 """What a run costs apart from its events: its set-up, and its share of the model checking."""
 COPIED_OBJECTS = 5_000_000
@@ -46,18 +42,18 @@ class Effort(NamedTuple):
 
 
 def default_effort(models: Sequence[Model], variants: Sequence[Model] = ()) -> Effort:
-    """Return the effort for the deep search of some models, or else of their variants.
+    """Return the effort for the deep search of some models, and for that of their variants.
 
-    Only a built-in protocol has variants. Its models get `USUAL_CLUSTERS_SHARE` of their runs.
+    Variants exist because some mistakes are rare, so a protocol that has them gets `EVENTS_MAX`.
     """
     if any(map(runs_programs, (*models, *variants))):
         return Effort(PROGRAM_RUNS, is_short=False)
     usual = [run_and_measure(models, seed) for seed in TRIAL_SEEDS]
     varied = [run_and_measure(variants, seed) for seed in TRIAL_SEEDS if variants]
-    budget, share = (TARGET_EVENTS, USUAL_CLUSTERS_SHARE) if variants else (_events_for(usual), 1)
+    budget = EVENTS_MAX if variants else _events_for(usual)
 
     def per_run(cost: Callable[[SeedResult], int]) -> float:
-        return (share * sum(map(cost, usual)) + sum(map(cost, varied))) / len(TRIAL_SEEDS)
+        return sum(map(cost, (*usual, *varied))) / len(TRIAL_SEEDS)
 
     events = per_run(lambda trial: trial.events) + EVENTS_PER_RUN
     copies = per_run(lambda trial: trial.copied_objects)

@@ -64,8 +64,8 @@ class LocalState(NamedTuple):
 
     def fields(self) -> tuple[Any, ...]:
         """Return the values of the node's durable and volatile fields."""
-        node = self.node
-        return tuple(map(vars(node).__getitem__, node._durable + node._volatile))
+        values = vars(self.node)
+        return tuple([values[name] for name in self.node._durable + self.node._volatile])
 
 
 type NodeNote = tuple[NodeId, str, Any]
