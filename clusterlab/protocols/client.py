@@ -24,6 +24,7 @@ from typing import Any, ClassVar, Self, TypeAlias
 from clusterlab.core.history import Invoke, Invoked, Outcome, Returned
 from clusterlab.core.message import LOCAL_CLIENT, Tag
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.outcomes import published_class
 from clusterlab.core.spec import CompareAndSet, Get, Put, Rejection
 from clusterlab.protocols.calls import CallReply
 
@@ -389,6 +390,11 @@ class RoundRobinClient(Client):
         """Send the operation to the next server, even if the previous one was the leader."""
         self.server = self.server_after(self.server)
         super().begin(operation)
+
+
+def is_published_client(node: Node) -> bool:
+    """Whether a node is a built-in client, which sends nothing but requests."""
+    return issubclass(published_class(node) or Node, BaseClient)
 
 
 # --- Workloads -------------------------------------------------------------------------------

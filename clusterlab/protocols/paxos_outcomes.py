@@ -197,8 +197,8 @@ def _why_not(now: ClusterState, value: str) -> str:
     if not now.having("user_request"):
         return "The cluster has no proposer."
     return (
-        "No value is chosen yet, but whichever quorum a proposer hears from, the highest vote "
-        f"isn't for {value}. No ballot in progress can choose it either."
+        "No value is chosen yet. But whichever quorum a new ballot hears from, the votes force it "
+        f"to propose something else, and no ballot in progress can choose {value}."
     )
 
 

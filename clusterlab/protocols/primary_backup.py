@@ -29,6 +29,8 @@ from clusterlab.core.delays import scaled
 from clusterlab.core.message import Tag
 from clusterlab.core.naming.guesses import guesses
 from clusterlab.core.node import Delay, Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.outcomes import ClusterState, Goal
+from clusterlab.protocols import primary_backup_outcomes
 from clusterlab.protocols.client import Request
 from clusterlab.protocols.log_shipping import (
     LogGap,
@@ -301,6 +303,10 @@ class PrimaryBackup(Replicator):
 
     def marks(self) -> dict[str, dict[str, int]]:
         return {"log": {"committed": self.committed}}
+
+    def possible_outcomes(self, now: ClusterState) -> dict[str, Goal]:
+        """Ask whether split brain can still do damage."""
+        return primary_backup_outcomes.outcomes(now, Witnessed, Witness)
 
 
 class Witnessed(PrimaryBackup):

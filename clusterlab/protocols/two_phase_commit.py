@@ -28,6 +28,8 @@ from clusterlab.core.errors import BadValue
 from clusterlab.core.history import Invoke, Invoked, Returned
 from clusterlab.core.message import Tag
 from clusterlab.core.node import WORLD, Delay, Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.outcomes import ClusterState, Goal
+from clusterlab.protocols import two_phase_outcomes
 
 __all__ = [
     "Ask",
@@ -157,6 +159,10 @@ class Coordinator(Node):
 
     def status(self) -> dict[str, Any]:
         return {"role": "coordinator", "epoch": 0, "label": f"{sum(self.decided.values())} booked"}
+
+    def possible_outcomes(self, now: ClusterState) -> dict[str, Goal]:
+        """Ask whether a booking can commit, abort or block."""
+        return two_phase_outcomes.outcomes(now, self, {Coordinator, Participant})
 
 
 class Participant(Node):

@@ -11,9 +11,10 @@ import pytest
 
 from clusterlab import ScenarioError, analyze
 from clusterlab.cli import main
-from clusterlab.problems.board import raft_future, raft_history
+from clusterlab.problems.board import raft_history
 from clusterlab.problems.board.reading import POSITIONS, read_position
 from clusterlab.problems.kinds import KINDS
+from clusterlab.protocols.raft import safe_entries
 from clusterlab.replay.replay import replay
 from tests.effort import THOROUGH
 from tests.problems import board_brute_force as brute_force
@@ -88,7 +89,7 @@ def test_figure_8_says_that_a_majority_is_not_enough_and_shows_the_overwrite():
 
 def test_an_entry_that_every_possible_winner_has_can_be_unsafe():
     logs = [(1,), (2, 2, 4), (2, 5), (2, 5), (3, 3, 3)]
-    assert all(logs[server][0] == 2 for server in raft_future.electable(logs))
+    assert all(logs[server][0] == 2 for server in safe_entries.electable(logs))
     position = read_position("raft", logs)
     assert position.safe == brute_force.safe_counts(logs, 2) == [0] * 5
     assert "n2 can first shorten the log of n3 and n4" in position.answers[2].reason

@@ -227,9 +227,11 @@ def _summary(trace: Trace, steps: int) -> str:
                 needs.append(f"{event.node} {event.kind}s")
             case "heal":
                 needs.append("the network heals")
+            case "drop" if event.data["why"] == "lost":
+                needs.append("the messages in flight are lost")
             case "duplicate":
                 needs.append("a message is duplicated")
     length = pluralize(steps, "step")
     if not needs:
-        return f"It takes {length}, with no timeout or crash."
-    return f"It takes {length}, in which {join_with_and(dict.fromkeys(needs))}."
+        return f"It can happen in {length}, with no timeout or crash."
+    return f"It can happen in {length}, if {join_with_and(dict.fromkeys(needs))}."

@@ -67,7 +67,7 @@ def _call(name: str, function: Callable[..., Any], *arguments: Any) -> Any:
     try:
         return function(*arguments)
     except Exception as error:
-        hint = "Fix it, and ask again."
+        hint = "Fix that code."
         if isinstance(error, AttributeError) and isinstance(error.obj, Node):
             hint = f"If only some nodes have that field, select them with `having({error.name!r})`."
         raise ScenarioError(

@@ -69,7 +69,7 @@ def position_in(
             "nodes that the cluster started with, and handlers that are deterministic."
         ) from None
     if snapshot.unstarted:
-        raise ScenarioError("The nodes haven't all started yet. Ask again at a later moment.")
+        raise ScenarioError("The nodes haven't all started yet. Choose a later moment.")
     present = [*snapshot.servers, *snapshot.clients]
     initial = [node for node in nodes if any(node.id == other.id for other in present)]
     so_far.nodes = tuple(initial)

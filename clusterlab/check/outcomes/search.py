@@ -34,6 +34,7 @@ CLOCK = BoundedClock(ticks=1, tick_ms=1)
 HANDLER_COST = 60
 CONDITION_COST = 10
 """The work of running a handler and of evaluating a condition, where a cached move counts as 1."""
+SPLIT_ROUNDS = 24
 WALKS_SHRUNK = 6
 """How many successful walks compete for the shortest future."""
 
@@ -295,7 +296,7 @@ class FutureSearch:
         found: list[list[Action]] = []
         limit = self.steps.work + work
         while self.steps.work < limit and len(found) < WALKS_SHRUNK:
-            walk = self._walk()
+            walk = self._split_walk() if self._random.random() < 0.2 else self._walk()
             if walk.has_arrived:
                 found.append(self._shrunk(walk.path))
                 limit = min(limit, self.steps.work + work // 8)
@@ -324,6 +325,24 @@ class FutureSearch:
             if walk.has_arrived:
                 break
         return walk
+
+    def _split_walk(self) -> Walk:
+        """Split the cluster in half, and let each half go on by itself for a long time."""
+        walk, count = Walk(self), len(self.steps.ids)
+        self.steps.work += CONDITION_COST
+        sides = self._random.sample([i % 2 == 0 for i in range(count)], count)
+        for i in range(count):
+            walk.take(Action("restart", i))
+        for _ in range(SPLIT_ROUNDS):
+            self._play_out(walk, sides, 0, 0)
+            walk.in_flight = [m for m in walk.in_flight if self._can_cross(m, sides)]
+            if not walk.has_arrived:
+                self._start_something(walk)
+        return walk
+
+    def _can_cross(self, message: int, sides: Sequence[bool]) -> bool:
+        src, dst, _ = self.steps.messages[message]
+        return src == WORLD or sides[self.steps.index[src]] == sides[self.steps.index[dst]]
 
     def _start_something(self, walk: Walk) -> bool:
         """Fire a timer or submit an operation. Return whether it was an operation."""

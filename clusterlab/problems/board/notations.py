@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from clusterlab.core.errors import ScenarioError
 from clusterlab.problems.board.grammar import read_rows
-from clusterlab.problems.board.raft_history import Log, malformation
+from clusterlab.problems.board.raft_history import malformation
 from clusterlab.problems.board.rows import (
     BLANK,
     TERM_MAX,
@@ -15,6 +15,7 @@ from clusterlab.problems.board.rows import (
     Row,
     is_counting,
 )
+from clusterlab.protocols.raft.safe_entries import Log
 
 # --- Raft ---
 

@@ -22,6 +22,7 @@ from clusterlab.problems.board.position import (
     Position,
 )
 from clusterlab.protocols.paxos import ZERO, Acceptor, Ballot
+from clusterlab.protocols.paxos_outcomes import proposable
 
 BALLOT_MAX = 999
 OWN_VALUE = "its own value"
@@ -284,9 +285,10 @@ class PaxosPosition(Position):
         if len(up) < self._needed:
             return Answer(question, "Nothing.", f"{needs}, and too few are up.")
         for quorum in combinations(up, self._needed):
-            highest = max((self.states[a] for a in quorum), key=lambda state: state.ballot)
-            self.proposals[quorum] = highest.value or None
-            quorums.setdefault(highest.value or OWN_VALUE, []).append(quorum)
+            reports = {a: [self.states[a][1:] if self.states[a].ballot else None] for a in quorum}
+            (forced,) = proposable(reports, lambda heard: len(heard) >= self._needed)
+            self.proposals[quorum] = forced
+            quorums.setdefault(forced or OWN_VALUE, []).append(quorum)
         for value, (first, *_) in quorums.items():
             ballot, heard = self._next_ballot(), self._named(first)
             run = PaxosRun(self._acceptors(), [Round(ballot, str(ballot), OWN_VALUE, heard, heard)])

@@ -1,55 +1,21 @@
-"""Decide who can be elected from given logs, and which entries every future leader must have.
+"""Plan the terms in which an entry that isn't safe gets overwritten.
 
-It isn't enough to look at the servers that can win now. A leader can replace another server's log
-with a short prefix of its own, after which that server may vote for a candidate that it refused.
-
-Take a set of servers that includes all that can win now, and let P be the prefix that they share.
-These servers never lose P under a leader that has it, and the worst that such a leader can do is to
-cut their logs to P and one more entry of one of theirs. A server that is less up to date than all
-of those cut logs never gets their votes, and the others are no majority. So we add every server
-that isn't, and repeat. In the end, P is safe. For any other entry, `overwriting` finds a run.
+`protocols/raft/safe_entries.py` decides which entries are safe. It also explains why a leader may
+first have to cut other logs short, before a server without the entry can win.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 from clusterlab.core.quorum import majority
-from clusterlab.problems.board.raft_history import Log, Term, has_prefix, rank
-
-
-def voters(logs: Sequence[Log], candidate: int, down: Collection[int] = ()) -> list[int]:
-    """Return the servers that may vote for a candidate, including itself."""
-    able = (server for server, log in enumerate(logs) if rank(log) <= rank(logs[candidate]))
-    return [server for server in able if server not in down]
-
-
-def electable(logs: Sequence[Log], down: Collection[int] = ()) -> list[int]:
-    """Return the servers that can win the next election."""
-    up = (server for server in range(len(logs)) if server not in down)
-    return [server for server in up if len(voters(logs, server, down)) >= majority(len(logs))]
-
-
-def common_prefix(first: Log, *others: Log) -> Log:
-    """Return the entries that all of these logs have."""
-    while not all(has_prefix(log, first) for log in others):
-        first = first[:-1]
-    return first
-
-
-def _shared(logs: Sequence[Log], servers: Sequence[int]) -> tuple[Log, Log]:
-    """Return the prefix that some servers share, and the lowest log that they can be cut to."""
-    prefix = common_prefix(*(logs[server] for server in servers))
-    return prefix, min((logs[server][: len(prefix) + 1] for server in servers), key=rank)
-
-
-def safe_prefix(logs: Sequence[Log]) -> Log:
-    """Return the entries that every future leader must have."""
-    leaders = electable(logs)
-    while True:
-        prefix, lowest = _shared(logs, leaders)
-        more = [server for server, log in enumerate(logs) if rank(log) >= rank(lowest)]
-        if more == leaders:
-            return prefix
-        leaders = more
+from clusterlab.problems.board.raft_history import Term
+from clusterlab.protocols.raft.safe_entries import (
+    Log,
+    common_prefix,
+    electable,
+    has_prefix,
+    lowest_cut,
+    rank,
+)
 
 
 def overwriting(logs: Sequence[Log], entry: Log, term: int, depth: int = 0) -> list[Term] | None:
@@ -62,7 +28,7 @@ def overwriting(logs: Sequence[Log], entry: Log, term: int, depth: int = 0) -> l
             replacement = (*logs[leader], term)[: shared + 1]
             appends = int(shared == len(logs[leader]))
             return [Term(term, leader, appends, dict.fromkeys(holders, replacement))]
-    _, lowest = _shared(logs, leaders)
+    lowest = lowest_cut([logs[server] for server in leaders])
     hopeful = [s for s, log in enumerate(logs) if s not in leaders and rank(log) >= rank(lowest)]
     for candidate in sorted(hopeful, key=lambda server: has_prefix(logs[server], entry)):
         steps = _make_way(logs, candidate, term)
@@ -75,7 +41,7 @@ def overwriting(logs: Sequence[Log], entry: Log, term: int, depth: int = 0) -> l
 def _make_way(logs: Sequence[Log], candidate: int, term: int) -> list[Term]:
     """Return terms that cut back enough logs for a candidate to win."""
     leaders = electable(logs)
-    _, lowest = _shared(logs, leaders)
+    lowest = lowest_cut([logs[server] for server in leaders])
     cutter = next(server for server in leaders if has_prefix(logs[server], lowest))
     ahead = [s for s, log in enumerate(logs) if rank(log) > rank(logs[candidate]) and s != cutter]
     # A follower ignores a prefix that it already has, so another leader must replace it first.

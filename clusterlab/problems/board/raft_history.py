@@ -21,9 +21,8 @@ from typing import NamedTuple, TypeAlias
 
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.quorum import majority
+from clusterlab.protocols.raft.safe_entries import Log, has_prefix, rank
 
-Log: TypeAlias = tuple[int, ...]
-"""The term of each entry. By Log Matching, an index and a term identify an entry."""
 _Fixed: TypeAlias = tuple[Log | None, ...]
 """Each server's log, or None if the server is free."""
 STATES_MAX = 20_000
@@ -37,16 +36,6 @@ class Term(NamedTuple):
     appends: int
     writes: Mapping[int, Log]
     """The log that each follower ends up with, if it changes."""
-
-
-def rank(log: Log) -> tuple[int, int]:
-    """The term and index of the last entry, which is what voters compare."""
-    return (log[-1] if log else 0), len(log)
-
-
-def has_prefix(log: Log, prefix: Log) -> bool:
-    """Whether a log has the last entry of `prefix`, and therefore all of them."""
-    return log[: len(prefix)] == prefix
 
 
 def quoted(log: Log) -> str:

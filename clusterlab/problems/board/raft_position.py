@@ -17,9 +17,11 @@ from clusterlab.problems.board.position import (
     Editor,
     Position,
 )
-from clusterlab.problems.board.raft_history import HistorySearch, Log, Term, has_prefix, rank
+from clusterlab.problems.board.raft_history import HistorySearch, Term
 from clusterlab.problems.board.raft_runs import RaftRun, servers_with
+from clusterlab.protocols.raft import safe_entries
 from clusterlab.protocols.raft.messages import LEADER
+from clusterlab.protocols.raft.safe_entries import Log, has_prefix, rank
 
 
 class RaftPosition(Position):
@@ -109,7 +111,7 @@ class RaftPosition(Position):
     def _as_deposed_leader(self) -> Answer | None:
         """Find a history in which the noted leader still leads, unaware of a later term."""
         (server, row), *others = self._leaders.items()
-        if others or server in raft_future.electable(self.logs):
+        if others or server in safe_entries.electable(self.logs):
             return None
         terms = HistorySearch(self.logs, deposed=server).history() or []
         run = RaftRun(self.names, [()] * len(self.logs), terms, deposed=server)
@@ -161,7 +163,7 @@ class RaftPosition(Position):
                     )
                     for t in terms
                 ]
-            elif (row.term or last + 1) > last and server in raft_future.electable(self.logs):
+            elif (row.term or last + 1) > last and server in safe_entries.electable(self.logs):
                 terms = [*terms, Term(row.term or last + 1, server, 0, {})]
         fits = all(any(t.leader == server for t in led(server)) for server in self._leaders)
         return terms if fits else None
@@ -179,7 +181,7 @@ class RaftPosition(Position):
 
     def _election(self) -> Answer:
         question, logs, down = "Who can win the next election?", self.logs, self.down
-        winners, runs = raft_future.electable(logs, down), {}
+        winners, runs = safe_entries.electable(logs, down), {}
         self.electable = winners
         needs = f"A candidate needs {majority(len(logs))} of {len(logs)} votes"
         if not winners:
@@ -188,7 +190,7 @@ class RaftPosition(Position):
             run = RaftRun(self.names, logs, [Term(self._term + 1, server, 0, {})], down)
             assert run.node(self.names[server]).role == LEADER, DISAGREEMENT
             runs[f"Elect {self.names[server]}"] = run
-        votes = {s: raft_future.voters(logs, s, down) for s in range(len(logs)) if s not in down}
+        votes = {s: safe_entries.voters(logs, s, down) for s in range(len(logs)) if s not in down}
         weakest = min(winners, key=lambda server: len(votes[server]))
         reason = (
             f"{needs}. A server refuses if its own log ends in a later term, or in the same term "
@@ -207,8 +209,8 @@ class RaftPosition(Position):
         return Answer(question, f"{self._list(winners)}.", reason, runs, details)
 
     def _safety(self) -> Answer:
-        prefix = raft_future.safe_prefix(self.logs)
-        counts = [len(raft_future.common_prefix(log, prefix)) for log in self.logs]
+        prefix = safe_entries.safe_prefix(self.logs)
+        counts = [len(safe_entries.common_prefix(log, prefix)) for log in self.logs]
         pairs = list(zip(self.logs, counts, strict=True))
         # Overwriting an entry also removes all later ones, so only the first unsafe ones count.
         entries = [*dict.fromkeys(log[: count + 1] for log, count in pairs if log[count:])]

@@ -7,10 +7,10 @@ from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.faults import Kill, Restart
 from clusterlab.core.node import NodeId, Timer
 from clusterlab.problems.board.position import Run
-from clusterlab.problems.board.raft_future import voters
-from clusterlab.problems.board.raft_history import Log, Term, has_prefix, quoted
+from clusterlab.problems.board.raft_history import Term, quoted
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.raft.messages import LEADER, Entry, GivenEntry
+from clusterlab.protocols.raft.safe_entries import Log, has_prefix, voters
 
 
 class ClientRequest(Timer, says="Append a new entry"):
@@ -23,6 +23,7 @@ class TextbookRaft(Raft):
     entries_max: int = 1
 
     refuses_client_requests = True
+    _follows_its_base = True  # see `published_class`
 
     def append(self, entries: tuple[Entry, ...]) -> None:
         """Append the entries, unless they are a new leader's no-op."""

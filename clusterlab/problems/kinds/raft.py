@@ -5,11 +5,11 @@ from random import Random
 from typing import Any
 
 from clusterlab.core.display.words import join_with_and
-from clusterlab.problems.board.raft_history import rank as _last
 from clusterlab.problems.figures import log_table
 from clusterlab.problems.kinds.raft_runs import Delivery, Log, RaftRun
 from clusterlab.problems.problem import Kind, Misconception, Problem, choice, integers, selection
 from clusterlab.problems.prose import agreeing, subject
+from clusterlab.protocols.raft.safe_entries import rank as _last
 
 ENTRIES_MAX = 8
 LONGEST_LOG = Misconception(

@@ -19,11 +19,12 @@ from typing import Any, Self
 
 from clusterlab.core.display import draw
 from clusterlab.core.node import Message, Node, NodeId, durable, volatile
+from clusterlab.core.outcomes import ClusterState, Goal
 from clusterlab.core.quorum import majority
 from clusterlab.core.spec import KeyValue, Spec, apply_in_place, invalid_in_every_state
 from clusterlab.core.values.appending import appended
 from clusterlab.protocols.client import NotLeader, Refused, Request, reply_with
-from clusterlab.protocols.raft import batching, display, flow_control, given, lost_entries
+from clusterlab.protocols.raft import batching, display, flow_control, given, lost_entries, outcomes
 from clusterlab.protocols.raft.messages import (
     CANDIDATE,
     FOLLOWER,
@@ -636,3 +637,7 @@ class Raft(Node):
 
     def drawing(self) -> list[draw.Figure]:
         return display.figures(self, self.log, self.votes, self.is_quorum)
+
+    def possible_outcomes(self, now: ClusterState) -> dict[str, Goal]:
+        """Ask whether the entries at stake can survive, and whether they can be overwritten."""
+        return outcomes.outcomes(now, Raft)

@@ -1,0 +1,185 @@
+"""Whether a Raft entry can still survive, and whether it can still be overwritten."""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import combinations
+from typing import Any, NamedTuple
+
+from clusterlab.core.display.sentences import name_operation
+from clusterlab.core.display.words import join_with_and
+from clusterlab.core.outcomes import ClusterState, Goal, Past, published_class
+from clusterlab.protocols.client import is_published_client
+from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, GivenEntry
+from clusterlab.protocols.raft.safe_entries import (
+    Log,
+    Writer,
+    common_prefix,
+    has_prefix,
+    safe_prefix,
+)
+
+ENTRIES_MAX = 2
+"""The most entries that get outcomes."""
+TAIL = 16
+"""How far from the end of a log those entries can be."""
+
+
+class Place(NamedTuple):
+    """The term and the index that identify an entry."""
+
+    term: int
+    at: int
+
+    def is_on(self, server: Any) -> bool:
+        """Whether a server's log has this entry."""
+        is_within = server.offset < self.at <= server.last_log_index
+        return bool(is_within and server.term_at(self.at) == self.term)
+
+    def is_applied(self, servers: Sequence[Any]) -> bool:
+        """Whether some server knows that this entry is committed."""
+        return any(server.commit_index >= self.at and self.is_on(server) for server in servers)
+
+    def is_gone(self, servers: Sequence[Any]) -> bool:
+        """Whether no server has this entry, or a snapshot that may include it."""
+        return not any(self.is_on(server) or server.offset >= self.at for server in servers)
+
+
+def outcomes(now: ClusterState, published: type) -> dict[str, Goal]:
+    """Return both outcomes for the entries at stake. `published` is the class `Raft`."""
+    servers, goals = _servers(now), {}
+    entries = _entries_at_stake(servers)
+    for place, entry in entries.items():
+        name = f"Entry {place.at}"
+        if _operation(entry) is None or sum(other.at == place.at for other in entries) > 1:
+            name += f" of term {place.term}"
+        if not isinstance(entry, GivenEntry):
+            name += f" ({name_operation(_operation(entry))})"
+        goals[f"{name} survives and is applied"] = Goal(
+            partial(_is_applied, place), partial(_why_doomed, now, place, published)
+        )
+        goals[f"{name} is overwritten"] = Goal(
+            partial(_is_gone, place), partial(_why_safe, now, place, published)
+        )
+    return goals
+
+
+def _servers(state: ClusterState) -> Sequence[Any]:
+    return state.having("current_term", "commit_index", "last_log_index", "offset")
+
+
+def _is_applied(place: Place, state: ClusterState) -> bool:
+    return place.is_applied(_servers(state))
+
+
+def _is_gone(place: Place, state: ClusterState) -> bool:
+    return place.is_gone(_servers(state))
+
+
+def _operation(entry: Any) -> Any:
+    return getattr(getattr(entry, "command", None), "operation", None)
+
+
+def _entries_at_stake(servers: Sequence[Any]) -> dict[Place, Any]:
+    """Pick the unsettled entries that have spread furthest, or else the newest entry."""
+    entries = {
+        Place(server.term_at(index), index): server.entry(index)
+        for server in servers
+        for index in range(server.last_log_index, server.offset, -1)[:TAIL]
+    }
+    commands = [p for p, entry in entries.items() if _operation(entry) or type(entry) is GivenEntry]
+    copies = {place: sum(map(place.is_on, servers)) for place in commands or entries}
+    unsettled = [p for p in copies if copies[p] < len(servers) and not p.is_applied(servers)]
+    unsettled.sort(key=lambda place: (copies[place], place))
+    picked = sorted(unsettled[-ENTRIES_MAX:]) or sorted(copies)[-1:]
+    return {place: entries[place] for place in picked}
+
+
+# --- The argument ---
+
+
+def _why_safe(now: ClusterState, place: Place, published: type, past: Past) -> str:
+    servers = _servers(now)
+    if _safe_entries(now, published, past)[place.at - 1 : place.at] != (place.term,):
+        return ""
+    holders = [server.id for server in servers if place.is_on(server)]
+    reason = (
+        "Every server has it, so every future leader will."
+        if len(holders) == len(servers)
+        else f"It is on {join_with_and(holders)}, and no server without it can win an election, "
+        "now or later."
+    )
+    return reason if place.is_applied(servers) else f"{reason} No server knows that yet."
+
+
+def _why_doomed(now: ClusterState, place: Place, published: type, past: Past) -> str:
+    safe = _safe_entries(now, published, past)
+    log = next(_terms(server) for server in _servers(now) if place.is_on(server))[: place.at]
+    shared = len(common_prefix(safe, log))
+    if shared in (len(safe), len(log)):
+        return ""
+    return f"Every future leader has another entry at index {shared + 1}, from term {safe[shared]}."
+
+
+def _safe_entries(now: ClusterState, published: type, past: Past) -> Log:
+    """Return the entries that are safe, or none if Raft's guarantees don't apply to this run."""
+    initial = [node for node in past.initial_nodes if not is_published_client(node)]
+    if past.has_lost_a_disk or any(published_class(node) is not published for node in initial):
+        return ()
+    if not _is_sound_start(initial):
+        return ()
+    servers = _servers(now)
+    return safe_prefix([*map(_terms, servers)], [*_leaders(now), *_messages(now)])
+
+
+def _terms(server: Any) -> Log:
+    return tuple(entry.term for entry in server.log)
+
+
+def _is_sound_start(servers: Sequence[Any]) -> bool:
+    """Whether the servers form one cluster, whose given logs match and whose terms are over."""
+    newest = max((entry.term for server in servers for entry in server.log), default=0)
+    names = sorted(server.id for server in servers)
+    for one, other in combinations(map(_terms, servers), 2):
+        shared = len(common_prefix(one, other))
+        if {*one[shared:]} & {*other[shared:]}:
+            return False
+    return all(sorted(s.members) == names and s.current_term >= newest for s in servers)
+
+
+def _leaders(now: ClusterState) -> Iterator[Writer]:
+    """Yield the leaders and the candidates, each with a further entry of its own term."""
+    servers = _servers(now)
+    led = {entry.term for server in servers for entry in server.log}
+    for server in servers:
+        term = server.current_term
+        if server.role == LEADER:
+            yield Writer(term, (*_terms(server), term))
+        elif server.role == CANDIDATE and term not in led:
+            votes = {*server.votes} | {
+                src
+                for src, dst, m in now.messages
+                if type(m).__name__ == "VoteReply" and dst == server.id
+                if m.granted and m.term == term
+            }
+            numbers = [number for number, voter in enumerate(servers) if voter.id in votes]
+            yield Writer(term, (*_terms(server), term), numbers)
+
+
+def _messages(now: ClusterState) -> list[Writer]:
+    """Return the log that each AppendEntries in flight can leave behind."""
+    terms = {server.id: server.current_term for server in _servers(now)}
+    waiting = [
+        m
+        for _, dst, m in now.messages
+        if type(m).__name__ == "AppendEntries" and m.entries and m.term >= terms[dst]
+    ]
+    known, writers = [*map(_terms, _servers(now))], []
+    for log in known:  # the list grows, because one message can prepare the way for another
+        for m in waiting:
+            before = log[: m.prev_log_index]
+            if len(before) == m.prev_log_index and (0, *before)[-1] == m.prev_log_term:
+                after = (*before, *(entry.term for entry in m.entries))
+                writers.append(Writer(m.term, after))
+                if not any(has_prefix(other, after) for other in known):
+                    known.append(after)
+    return writers
