@@ -25,10 +25,12 @@ from website.board_worker import Host
 
 host = Host()
 why = {"do": "why", "view": "", "number": 0, "question": {"ask": "latest", "seq": 0, "moment": 0}}
+outlook = {"do": "outlook", "view": "", "number": 0, "seq": 10**9}
 for protocol in ("raft", "paxos"):
     for run in ("Replay this history", ""):
         host.respond({"do": "open", "protocol": protocol, "text": "1; 1", "run": run})
         host.respond({"do": "view", "content": why})
+        host.respond({"do": "view", "content": outlook})
 for name, module in sys.modules.items():
     if name.partition(".")[0] == "clusterlab":
         print(module.__file__)

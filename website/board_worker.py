@@ -8,9 +8,10 @@ from clusterlab.notebook.board import game_from
 from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.problems.board.reading import Analysis, read_position
 from clusterlab.replay.drawings import Drawings
+from clusterlab.views.arrangements import AUTO
 from clusterlab.views.explanations import Explanations
 from clusterlab.views.feeds.lab_game_feed import make_move, position_message
-from clusterlab.views.page import replay_message
+from clusterlab.views.page import outlooks_of, replay_message
 from clusterlab.views.values import FieldHistory
 
 
@@ -46,6 +47,8 @@ class Host:
         else:
             past = replay_message(trace, drawings=self._why.drawings, chapters=run.chapters)
         self._past = self._why.accompany(past, len(trace), counts_decisions=False)
+        self._outlooks = outlooks_of(self._why.drawings, self._game.layout if self._game else AUTO)
+        self._past["outlook"] = self._outlooks.can_answer
 
     def _answer(self, content: Mapping[str, Any]) -> list[dict[str, Any]]:
         replies: list[dict[str, Any]] = []
@@ -53,6 +56,8 @@ class Host:
             replies.append({**self._past, "to": content["view"]})
         elif content["do"] == "why":
             replies.append(self._why.answer(content))
+        elif content["do"] == "outlook":
+            replies.append(self._outlooks.answer(content))
         elif content["do"] == "values":
             replies.append(self._values.answer(content))
         elif self._game and make_move(self._game, content, replies.append):

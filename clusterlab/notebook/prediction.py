@@ -12,6 +12,7 @@ from clusterlab._runtime.locks import RLock
 from clusterlab._runtime.waiting import ipython_shell
 from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.trace import Trace
 from clusterlab.exercises.catalog import for_traffic
 from clusterlab.experiments.question import NO_EXPERIMENT, Question, observation_of
 from clusterlab.notebook.experiment_watcher import ExperimentWatcher
@@ -23,6 +24,7 @@ from clusterlab.notebook.questions import (
     paragraph,
 )
 from clusterlab.notebook.traffic_run import ControlledRun
+from clusterlab.views.outlooks import open_questions
 from clusterlab.workspace import progress
 
 SAVED = "Your prediction is saved."
@@ -31,7 +33,7 @@ OWN_EXPERIMENT: Any = object()
 """Stands for a run of the experiment that has the same name as the question."""
 
 _asking: dict[str, PredictionWidget] = {}
-"""The newest card that `predict` returned for each question."""
+"""The newest card that `predict` returned for each question, oldest first."""
 _checking: dict[str, PredictionWidget] = {}
 """The newest card that watches each question's experiment."""
 _lock = RLock()  # clicks, cells and watchers run on different threads
@@ -152,6 +154,27 @@ def watchers() -> dict[str, ExperimentWatcher]:
     return {name: card._watcher for name, card in _checking.items() if card._watcher is not None}
 
 
+def _open_prediction(trace: Trace) -> str | None:
+    """Return the question of a card that awaits a prediction, and may be about this run.
+
+    The newest card may be about any run, until a later cell gives it one.
+    """
+    with _lock:
+        newest = next(reversed(_asking), None)
+        for name, card in reversed(_asking.items()):
+            if (watcher := watchers().get(name)) is None:
+                is_about_run = name == newest
+            else:
+                runs = watcher.run, watcher.output
+                is_about_run = any(trace is r or trace is getattr(r, "trace", None) for r in runs)
+            if is_about_run and card.chosen < 0:
+                return card.question.question
+    return None
+
+
+open_questions.append(_open_prediction)
+
+
 def _about_later_run(question: Question, result: int | None) -> str:
     kept = "The card keeps its first result."
     if result is None:
@@ -171,7 +194,10 @@ def predict(name: str, run: Any = None) -> PredictionWidget:
     Raises:
         ScenarioError: There is no question with that name.
     """
-    card = _asking[name] = PredictionWidget(name)
+    card = PredictionWidget(name)
+    with _lock:
+        _asking.pop(name, None)
+        _asking[name] = card
     if run is not None:
         card._watch(ExperimentWatcher(_question_for(card.name, run), run))
     elif card.question.seen is NO_EXPERIMENT:

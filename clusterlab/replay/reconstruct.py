@@ -264,15 +264,22 @@ class Reconstruction:
         return True
 
 
-def states_around_events(trace: Trace, nodes: Sequence[Node]) -> dict[int, tuple[Node, Node]]:
-    """Return the node's state before and after each of its events, keyed by sequence number.
+def states_around_events(
+    trace: Trace, nodes: Sequence[Node], start: int = 0
+) -> dict[int, tuple[Node, Node]]:
+    """Return the node's state before and after each of its events from `start` on, keyed by seq.
 
     A restart event includes the `on_start` step that follows it. The trace must be replayable.
     """
     started = {event.node for event in trace.of("start")}  # an error may end the run before that
     nodes = [node for node in nodes if node.id in started]
     current, states = {node.id: node for node in nodes}, dict[int, tuple[Node, Node]]()
-    for event, tracker in Reconstruction(trace, nodes).trackers(len(trace) if nodes else 0):
+    walk = Reconstruction(trace, nodes, in_place=True)
+    for event, tracker in walk.trackers(start if nodes else 0):
+        if tracker.node is not None and event.node is not None:
+            current[event.node] = tracker.node
+    walk._in_place = False
+    for event, tracker in walk.trackers(len(trace) if nodes else 0):
         if tracker.node is not None and event.node is not None:
             before, current[event.node] = current[event.node], tracker.node
             states[event.seq] = before, tracker.node

@@ -31,6 +31,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import join_with_and
 from clusterlab.core.faults import DiskFault, Kill, Restart
 from clusterlab.core.history import Invoke
@@ -122,6 +123,32 @@ def explain_run(
     return explainer.explain(property, explanation)
 
 
+def explain_steps(trace: Trace, start: int) -> tuple[Sentence, ...]:
+    """Describe every step from event `start` on, with the messages in plain words."""
+    explainer = _Explainer(trace, trace.nodes, quote_delivery, start)
+    return tuple(explainer.describe(sorted(explainer.steps)))
+
+
+def quote_delivery(delivery: Delivery) -> str:
+    """Quote a message as the puzzles do, instead of listing its fields."""
+    src, dst, message, overtaken, effects = delivery
+    if src == WORLD:
+        operation = message.operation if isinstance(message, Invoke) else message
+        sentences = [f"A user submits {abbreviate(operation)} to {dst}."]
+    else:
+        sentences = [f"{src} tells {dst}: {_quoted(message)}"]
+    if overtaken is not None:
+        sentences.append(f"This arrives ahead of the earlier {_quoted(overtaken)}")
+    if effects:
+        sentences.append(f"{dst} {join_with_and(effects)}.")
+    return " ".join(sentences)
+
+
+def _quoted(message: Any) -> str:
+    said = sentence(message)
+    return f"“{said}”" if said.endswith(("?", "!", ".")) else f"“{said}.”"
+
+
 class _Step(NamedTuple):
     """One step of a node: its input, its outputs, and the node's fields before and after."""
 
@@ -139,8 +166,9 @@ class _Explainer:
         trace: Trace,
         nodes: Sequence[Node],
         describe_delivery: Callable[[Delivery], str] | None,
+        start: int = 0,
     ) -> None:
-        self.trace = trace
+        self.trace, self.start = trace, start
         self.describe_delivery = describe_delivery
         self.outputs: dict[int, list[AnyEvent]] = defaultdict(list)
         for event in trace:
@@ -153,7 +181,7 @@ class _Explainer:
             if sent.data.get("reordered"):
                 flight = sent, ends.get(sent.seq, len(trace))
                 self.reordered[sent.node, sent.data["dst"]].append(flight)
-        self.states = states_around_events(trace, nodes)
+        self.states = states_around_events(trace, nodes, start)
         self.steps = self._find_steps()
         # For each (node, field), the description of its latest change. Changes that are lost in a
         # crash move to `forgotten`, and from there to the step that changes the field again.
@@ -164,7 +192,17 @@ class _Explainer:
 
     def explain(self, name: str | None, explanation: str) -> Story:
         """Describe all the steps that led to the violation."""
-        order = sorted(self._causal_past(explanation))
+        sentences = self.describe(sorted(self._causal_past(explanation)))
+        sentences += self._final_losses()
+        detail = f": {explanation.rstrip('.')}" if explanation else ""
+        quoted = f"“{name}”" if name and " " in name else name  # the name may be a phrase
+        end = f"As a result, {quoted} is violated{detail}." if name else ""
+        if explanation.startswith(f"not {name}"):  # such as "not linearizable at 'x'"
+            end = f"As a result, the history is {explanation.rstrip('.')}."
+        return Story(tuple(sentences), end, self.forgotten_at)
+
+    def describe(self, order: Sequence[int]) -> list[Sentence]:
+        """Describe these steps. A crash and the restart right after it share a sentence."""
         sentences = []
         skip = set[int]()
         for index, seq in enumerate(order):
@@ -178,13 +216,7 @@ class _Explainer:
                 )
                 node = self.steps[seq].begin.node or ""
                 sentences.append(Sentence(seq, node, text))
-        sentences += self._final_losses()
-        detail = f": {explanation.rstrip('.')}" if explanation else ""
-        quoted = f"“{name}”" if name and " " in name else name  # the name may be a phrase
-        end = f"As a result, {quoted} is violated{detail}." if name else ""
-        if explanation.startswith(f"not {name}"):  # such as "not linearizable at 'x'"
-            end = f"As a result, the history is {explanation.rstrip('.')}."
-        return Story(tuple(sentences), end, self.forgotten_at)
+        return sentences
 
     # --- selecting steps ---
 
@@ -192,7 +224,7 @@ class _Explainer:
         """Return every step by sequence number, except for initial starts that succeed."""
         known: dict[NodeId, dict[str, Any]] = defaultdict(dict)
         steps: dict[int, _Step] = {}
-        for event in self.trace:
+        for event in self.trace.events[self.start :]:
             if event.node is None or not _is_input(event):
                 continue
             outputs = self.outputs[event.seq]

@@ -12,6 +12,7 @@ from weakref import WeakSet, WeakValueDictionary
 import anywidget
 import traitlets
 
+from clusterlab._runtime.background import BackgroundTask
 from clusterlab._runtime.locks import RLock
 from clusterlab.core.cluster import BaseCluster, control_of
 from clusterlab.core.display.markup import Markup, html, join_html
@@ -29,9 +30,11 @@ from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.hiding import Hidden
 from clusterlab.views.loading import FIRST_EVENTS, batch
 from clusterlab.views.moments import LOG_KINDS
+from clusterlab.views.outlooks import Outlooks
 from clusterlab.views.page import (
     captions_data,
     chapters_of,
+    outlooks_of,
     replay_message,
     run_id,
     save,
@@ -130,6 +133,7 @@ class ClusterView(ResponsiveWidget):
         self._answered: set[str] = set()
         """The views that have received the run. They repeat their request while they wait."""
         self._explained: Explanations | None = None
+        self._foreseen: Outlooks | None = None
         self._moving: MovingView | None = None
         self.feed: Feed | None = None
         if cluster is not None:
@@ -210,7 +214,7 @@ class ClusterView(ResponsiveWidget):
         self._set_hidden(self.hidden.hiding(words))
 
     def _set_hidden(self, hidden: Hidden) -> None:
-        self.hidden = hidden
+        self.hidden, self._foreseen = hidden, None
         if self.feed is not None:
             self.feed.narrate(self._narrated())
             self.feed.resend()
@@ -233,6 +237,8 @@ class ClusterView(ResponsiveWidget):
             end = len(self._given) if self.feed is None else self.feed.sent
             counts = "code" in self.hidden.revealed
             content = self._explanations.accompany(content, end, counts_decisions=counts)
+        if content["type"] == "past" and self._outlooks.can_answer:
+            content = {**content, "outlook": True}
         self.send(self.hidden.message(content))
 
     @property
@@ -243,6 +249,24 @@ class ClusterView(ResponsiveWidget):
         if self._explained is None or self._explained.drawings is not drawings:
             self._explained = Explanations(drawings, values)
         return self._explained
+
+    @property
+    def _outlooks(self) -> Outlooks:
+        """What answers "What can still happen?" about the run that the browser has."""
+        drawings = self._explanations.drawings
+        if self._foreseen is None or self._foreseen.drawings is not drawings:
+            self._foreseen = outlooks_of(drawings, self.node_layout, self.hidden)
+        return self._foreseen
+
+    def _search(self, request: dict[str, Any]) -> None:
+        """Answer in the background, so that no click has to wait for the search."""
+        outlooks = self._outlooks
+
+        def answer() -> bool:
+            self.send(outlooks.answer(request))
+            return False
+
+        BackgroundTask(answer, 0, "clusterlab-outlook")
 
     def save_html(self, path: str | os.PathLike[str], *, source: bool = False) -> Path:
         """Write the run so far to one HTML file that plays without a kernel or a network.
@@ -311,6 +335,8 @@ class ClusterView(ResponsiveWidget):
             content["fresh"] = time.monotonic() - self._shown_at < AUTO_SCROLL_S
         if content.get("do") == "why":
             self._publish(self._explanations.answer(content, self._publish))
+        elif content.get("do") == "outlook":
+            self._search(content)
         elif self.feed is not None:
             has_acted = self.feed.handle_message(content)
             if content.get("panel") is False and content["view"] not in self._answered:

@@ -28,6 +28,7 @@ from clusterlab.views.explanations import Explanations
 from clusterlab.views.finding import ViolationDisplay
 from clusterlab.views.hiding import NOTHING_HIDDEN, Hidden
 from clusterlab.views.loading import FIGURES_WITH_EVENTS_S, FIRST_EVENTS
+from clusterlab.views.outlooks import Outlooks
 from clusterlab.views.palette import for_browser
 from clusterlab.views.records import records_json
 from clusterlab.views.source import Source
@@ -173,6 +174,19 @@ def replay_message(
     return shown | captions_data(drawings, chapters, finding, start)
 
 
+def outlooks_of(
+    drawings: Drawings, layout: LayoutName = AUTO, hidden: Hidden = NOTHING_HIDDEN
+) -> Outlooks:
+    """Return what answers "What can still happen?", with futures that look like the run."""
+
+    def replay(future: Drawings, chapters: Sequence[Chapter]) -> dict[str, Any]:
+        limit = len(future.trace) - chapters[0].seq
+        message = replay_message(future.trace, limit, None, layout, future, chapters=chapters)
+        return hidden.message({**message, "left_out": 0})
+
+    return Outlooks(drawings, replay)
+
+
 def chapters_of(
     trace: Trace, given: Sequence[Chapter] | None, finding: ViolationDisplay | None
 ) -> tuple[Sequence[Chapter], bool]:
@@ -265,7 +279,8 @@ def replay_page(
 ) -> Markup:
     """Return an HTML page that replays a trace, below a title and some paragraphs of text.
 
-    Unless `source` is None, the page answers "Why?" about its chapters and its damage.
+    Unless `source` is None, the page answers "Why?" about its chapters and its damage, and "What
+    can still happen?" at its last chapters.
     """
     state = State.of(trace)
     values = FieldHistory(trace)
@@ -282,6 +297,7 @@ def replay_page(
         if finding is not None:
             seqs = [*(seqs or (sentence.seq for sentence in finding.story.sentences)), finding.seq]
         data["why"] = Explanations(drawings, values).saved(seqs, source=source)
+        data["outlook"] = outlooks_of(drawings, layout, hidden).saved(seqs)
     title = title or (f"Violated: {finding.property}" if finding else describe_state(state))
     return page(hidden.message(data), title, fallback, paragraphs, appendix)
 

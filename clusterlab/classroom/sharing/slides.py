@@ -5,6 +5,7 @@ from copy import copy
 from dataclasses import dataclass, replace
 from typing import Any
 
+from clusterlab.check.outcomes import what_can_happen
 from clusterlab.classroom.sharing.polls import LETTERS, Poll, make_poll
 from clusterlab.core.cluster import BaseCluster
 from clusterlab.core.display.created import note_created
@@ -12,6 +13,7 @@ from clusterlab.core.display.draw import Evidence
 from clusterlab.core.display.markup import Markup, html
 from clusterlab.core.display.plot import Plot
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.trace import Trace
 from clusterlab.notebook.playing.games import Game
 from clusterlab.views.chapters import Chapter, find_chapters
 from clusterlab.views.claims import check_claims
@@ -46,6 +48,7 @@ class Demo:
         self._chapters: list[Chapter] = []
         self._views: list[ClusterView] = []
         """For each caption, a replay that knows nothing of what happens later."""
+        self._has_ended = False
         note_created(self)
 
     def caption(self, text: str, claim: str = "", evidence: Evidence | None = None) -> Demo:
@@ -60,7 +63,29 @@ class Demo:
         Raises:
             TraceError: The claim is false, or a message of the evidence hasn't been sent.
         """
-        trace = trace_snapshot(self._run.trace)
+        return self._add(trace_snapshot(self._run.trace), text, claim, evidence)
+
+    def future(
+        self, outcome: str, text: str, claim: str = "", evidence: Evidence | None = None
+    ) -> Demo:
+        """End this demo with a possible future, without changing the run, and return the demo.
+
+        `outcome` is one of those that `what_can_happen` lists. The other arguments are as in
+        `caption`, and describe the end of that future.
+
+        Raises:
+            ScenarioError: No future leads to this outcome.
+        """
+        prospect = what_can_happen(self._run, only=[outcome])[outcome]
+        if prospect.trace is None:
+            raise ScenarioError(f"There is no future to show, so choose another outcome. {prospect}")
+        self._add(prospect.trace, f"One possible future: {text}", claim, evidence)
+        self._has_ended = True
+        return self
+
+    def _add(self, trace: Trace, text: str, claim: str, evidence: Evidence | None) -> Demo:
+        if self._has_ended:
+            raise ScenarioError("This demo has ended with a future. Start a new Demo to go on.")
         seq = len(trace) - 1
         if evidence is not None:
             evidence = find_chapters(trace, [(lambda e: e.seq == seq, text, evidence)])[0].evidence

@@ -5,8 +5,7 @@ from typing import Self, override
 
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
-from clusterlab.core.display.sentences import name_operation, sentence
-from clusterlab.core.display.words import join_with_and
+from clusterlab.core.display.sentences import name_operation
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.spec import Buy, KeyValue
@@ -24,7 +23,7 @@ from clusterlab.fuzz.builtin_models.workloads import client
 from clusterlab.protocols.client import Client
 from clusterlab.protocols.raft import Raft
 from clusterlab.protocols.ticket_shop import ORDERS
-from clusterlab.replay.story import Delivery, explain_run
+from clusterlab.replay.story import Delivery, explain_run, quote_delivery
 from clusterlab.views import show
 from clusterlab.views.finding import ViolationDisplay
 
@@ -104,12 +103,7 @@ def replay_failure(report: FuzzReport) -> object:
 
 
 def _in_plain_words(delivery: Delivery) -> str:
-    """Quote a message as the puzzles do, instead of listing its fields."""
+    """Quote a message, or name the order that an office takes."""
     if delivery.src == WORLD:
         return f"The {delivery.dst} office takes {name_operation(delivery.message.operation)}."
-    sentences = [f"{delivery.src} tells {delivery.dst}: “{sentence(delivery.message)}.”"]
-    if delivery.overtaken is not None:
-        sentences.append(f"This arrives ahead of the earlier “{sentence(delivery.overtaken)}.”")
-    if delivery.effects:
-        sentences.append(f"{delivery.dst} {join_with_and(delivery.effects)}.")
-    return " ".join(sentences)
+    return quote_delivery(delivery)

@@ -127,6 +127,7 @@ export class ClusterView {
     else if (content.type === "records") this.add(content);
     else if (content.type === "probe" && [null, this.id].includes(content.view)) this.acknowledgments.probed();
     else if (content.type === "why" && content.to === this.id) this.why.receive(content);
+    else if (content.type === "outlook" && content.to === this.id) this.outlook.receive(content);
     else if (content.type === "present") this.toPresent();
     else if (content.type === "missed") this.showMissed(content);
     else if (content.type === "error") this.showError(content.text);

@@ -13,6 +13,7 @@ import { DecisionTable } from "./panels/decision.js";
 import { Detail } from "./panels/detail.js";
 import { Help } from "./panels/help.js";
 import { Legend } from "./panels/legend.js";
+import { OutlookPanel } from "./panels/outlook.js";
 import { OwnCodeRow } from "./panels/own_code.js";
 import { Sections } from "./panels/sections.js";
 import { SourceBadges } from "./panels/source.js";
@@ -74,6 +75,7 @@ export function buildComponents(view, past) {
   );
   view.drawer = html("div", { class: "cl-drawer" }, view.help.element, view.diagramPart, view.panelPlace);
   view.stakes = new StakesRow(view);
+  view.outlook = new OutlookPanel(view);
   view.why = new WhyPanel(view);
   view.ownCode = new OwnCodeRow(view);
   view.headline = html("strong", { class: "cl-headline" });
@@ -147,6 +149,7 @@ export function drawComponents(view, now, dt, reducedMotion) {
   view.stakes.update();
   view.ownCode.update();
   view.why.update();
+  view.outlook.update();
   view.stage.update(view.model, width, reducedMotion);
   view.chapters?.draw();
   view.game?.update();

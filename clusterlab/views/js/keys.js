@@ -49,12 +49,14 @@ const KEYS_OF_VIEW = {
   D: (view) => view.damage.visit(1),
   f: toggleFullScreen,
   w: (view) => view.why.toggle(),
+  o: (view) => view.outlook.toggle(),
   s: (view) => view.controlsClock && view.command({ do: "request" }),
   M: (view) => view.slowMotion.toggle(),
   "?": (view) => view.help.toggle(),
   Escape(view) {
     view.help.toggle(false);
     view.why.close();
+    view.outlook.close();
     view.slowMotion.skip();
     view.stage.select(null);
     view.choose(null);

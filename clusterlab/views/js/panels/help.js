@@ -16,7 +16,7 @@ const HELP = [
   ["Space on nodes, Enter", "select nodes, then partition them from the others"],
   ["Ctrl Z", "undo your last action"],
   ["k r l p i", "kill, restart, restart without its disk, pause or resume, isolate the selected node"],
-  ["w", "ask why something happened, or why it didn't"],
+  ["w, o", "ask why something happened, or why it didn't; ask what can still happen"],
   ["t, s", "make the selected node time out now; send a request"],
   ["Shift M", "turn slow motion on or off"],
   ["h", "heal the network"],

@@ -32,9 +32,14 @@ export class WhyPanel {
 
   setOpen(isOpen) {
     this.isOpen = isOpen;
-    this.element.hidden = !isOpen;
-    put(this.button, "aria-expanded", isOpen);
     put(this.view.root, "data-asking", isOpen);
+    this.showSheet();
+  }
+
+  // The sheet also holds the answer to "What can still happen?".
+  showSheet() {
+    this.element.hidden = !this.isOpen && !this.view.outlook.isOpen;
+    put(this.button, "aria-expanded", !this.element.hidden);
     this.sheet.update();
   }
 
@@ -107,6 +112,7 @@ export class WhyPanel {
   ask(question, { isFollowUp = false, travels = false } = {}) {
     const { view } = this;
     if (!this.isOpen) {
+      view.outlook.close();
       this.wasAtPresent = view.clock.following || Boolean(view.game);
       this.element.replaceChildren();
       this.setOpen(true);
@@ -137,8 +143,8 @@ export class WhyPanel {
   update() {
     const { past, clock } = this.view;
     this.button.hidden = !past.why;
-    if (!this.isOpen) return;
-    this.sheet.update();
+    if (!this.element.hidden) this.sheet.update();
+    if (!this.isOpen) return put(this.element, "data-stale", false);
     if (clock.following || !past.why) return this.close();
     const [now, at] = [this.now(), performance.now()];
     if (now !== this.seen || clock.moving || this.view.chapters?.travel) [this.seen, this.seenAt] = [now, at];
@@ -177,7 +183,7 @@ export class WhyPanel {
   }
 
   say(text) {
-    this.replace(html("p", { role: "status", text }));
+    this.replace(html("div", { class: "cl-whyhead" }, html("p", { role: "status", text }), this.view.outlook.link()));
   }
 
   replace(...children) {
@@ -207,6 +213,7 @@ export class WhyPanel {
         { class: "cl-whyhead" },
         this.trail.length > 1 ? button("why-back", "‹ Back", "Back to the last answer", () => this.back()) : null,
         html("strong", { role: "status", text: title || (parts.length ? "Why?" : INVITATION) }),
+        this.view.outlook.link(),
         button("why-close", "×", "Close (Escape)", () => this.close()),
       ),
       lead && !isCaption && html("p", { class: "cl-whylead", text: lead.text }),

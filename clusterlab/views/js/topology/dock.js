@@ -149,7 +149,7 @@ export class Dock {
   moveTo(place) {
     if (place === this.place) return;
     const { root, host, stage, status, statusPlace } = this.view;
-    if (this.place === "side") this.view.why.close(); // its answer would be left behind
+    if (this.place === "side") for (const panel of [this.view.why, this.view.outlook]) panel.close(); // or it stays behind
     const focused = document.activeElement;
     if (this.place === "side") {
       this.placeholder.replaceWith(root);
@@ -176,11 +176,11 @@ export class Dock {
 
   // Escape returns the focus to the notebook and closes the strip, unless it has something else to cancel first.
   escape(event) {
-    const { stage, help, isDetained, slowMotion } = this.view;
+    const { stage, help, why, slowMotion } = this.view;
     const { busy, marked, menu } = stage.pointerInput;
     if (event.key !== "Escape" || busy || marked.size || menu.isOpen || help.open) return;
     if (event.target.closest(USES_ESCAPE)) return;
-    if (this.docked && !isDetained && !slowMotion.isPlaying) this.close();
+    if (this.docked && why.element.hidden && !slowMotion.isPlaying) this.close();
     this.returnFocusTo?.focus?.({ preventScroll: true });
   }
 
