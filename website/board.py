@@ -25,12 +25,16 @@ from website.board_worker import Host
 
 host = Host()
 why = {"do": "why", "view": "", "number": 0, "question": {"ask": "latest", "seq": 0, "moment": 0}}
-outlook = {"do": "outlook", "view": "", "number": 0, "seq": 10**9}
+outlook = {"do": "outlook", "view": "", "number": 0, "seq": 0}
 for protocol in ("raft", "paxos"):
     for run in ("Replay this history", ""):
         host.respond({"do": "open", "protocol": protocol, "text": "1; 1", "run": run})
         host.respond({"do": "view", "content": why})
-        host.respond({"do": "view", "content": outlook})
+        outlook["seq"] = len(host.trace) - 1
+        (answer,) = host.respond({"do": "view", "content": outlook})["messages"]
+        for row in answer.get("rows", ()):
+            if row["steps"]:
+                host.respond({"do": "view", "content": {**outlook, "outcome": row["outcome"]}})
 for name, module in sys.modules.items():
     if name.partition(".")[0] == "clusterlab":
         print(module.__file__)

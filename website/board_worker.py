@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from clusterlab.core.trace import Trace
 from clusterlab.notebook.board import game_from
 from clusterlab.notebook.playing.network_game import NetworkGame
 from clusterlab.problems.board.reading import Analysis, read_position
@@ -22,6 +23,11 @@ class Host:
         self._analysis = Analysis(read_position("raft", ["", ""]))
         self._game: NetworkGame | None = None
         self._past: dict[str, Any] = {}
+
+    @property
+    def trace(self) -> Trace:
+        """The run that is shown below the board."""
+        return self._why.drawings.trace
 
     def respond_json(self, text: str) -> str:
         """Like `respond`, with the request and the response as JSON text."""

@@ -145,8 +145,8 @@ def quote_delivery(delivery: Delivery) -> str:
 
 
 def _quoted(message: Any) -> str:
-    said = sentence(message)
-    return f"“{said}”" if said.endswith(("?", "!", ".")) else f"“{said}.”"
+    text = sentence(message)
+    return f"“{text}”" if text.endswith(("?", "!", ".")) else f"“{text}.”"
 
 
 class _Step(NamedTuple):

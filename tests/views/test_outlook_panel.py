@@ -66,8 +66,8 @@ def watch_the_future(screen):
     """Bob's future is on screen. Go to its end, and leave it."""
     dialog, seq = screen.page.locator("dialog.cl-future"), screen.js("view.cursor.seq")
     assert f"One possible future: {BOB}." in dialog.inner_text()
-    for _ in range(2):
-        screen.wait(3000)
+    screen.wait(64)
+    screen.wait(3000)
     assert dialog.locator(".cl-counter").inner_text().startswith("2 of"), "it plays by itself"
     screen.page.keyboard.press("End")
     screen.wait(200)
@@ -105,7 +105,7 @@ def test_the_answer_follows_a_puzzle_a_replay_and_a_live_view(show_page):
     for is_live in (False, True):
         kernel = Kernel(show(game.trace, chapters=()))
         screen = show_page(game.trace, live=is_live, message=kernel.ask({"do": "ready"}), unfold=[])
-        screen.js("view.root.focus()")
+        screen.js("(view.transport.over.value = 'step') && view.root.focus()")
         screen.page.keyboard.press("o")
         assert kernel.relay(screen) == ["hold_clock"] * is_live
         assert verdict(screen) == ("Impossible", "false")

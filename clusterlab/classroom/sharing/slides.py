@@ -78,7 +78,9 @@ class Demo:
         """
         prospect = what_can_happen(self._run, only=[outcome])[outcome]
         if prospect.trace is None:
-            raise ScenarioError(f"There is no future to show, so choose another outcome. {prospect}")
+            raise ScenarioError(
+                f"There is no future to show, so choose another outcome. {prospect}"
+            )
         self._add(prospect.trace, f"One possible future: {text}", claim, evidence)
         self._has_ended = True
         return self

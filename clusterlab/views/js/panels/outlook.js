@@ -140,12 +140,14 @@ export class OutlookPanel {
   // --- answers ---
 
   show(answer) {
-    const { element } = this.view.why;
+    const { element, sheet } = this.view.why;
+    const isFirst = !this.compared;
     const hadFocus = this.body.contains(document.activeElement);
     this.shown = answer;
     this.body.replaceChildren(...this.partsOf(answer));
     if (answer.rows) this.compared = { rows: answer.rows, moment: this.describeMoment() };
     if (hadFocus) element.focus({ preventScroll: true });
+    if (isFirst && !sheet.element.isConnected) sheet.home.scrollIntoView({ block: "nearest" }); // all of the list counts
   }
 
   partsOf({ error, question, rows, assumptions }) {
