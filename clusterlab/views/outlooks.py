@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from clusterlab.core.errors import ClusterlabError
+from clusterlab.core.node import Node
 from clusterlab.core.trace import Trace
 from clusterlab.replay.drawings import Drawings
 from clusterlab.replay.explaining.disclosure import is_puzzle
@@ -36,9 +37,9 @@ class Outlooks:
     @property
     def can_answer(self) -> bool:
         """Whether a node declares outcomes, and none has a flaw that the learner is to find."""
-        from clusterlab.check.outcomes import has_outcomes  # noqa: PLC0415 - slow to load
-
-        return has_outcomes(self._trace) and not any(map(is_puzzle, self._trace.nodes))
+        nodes, is_recorded = self._trace.nodes, self._trace.meta.get("record") is not False
+        declares = any(type(node).possible_outcomes is not Node.possible_outcomes for node in nodes)
+        return declares and is_recorded and not any(map(is_puzzle, nodes))
 
     def answer(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Reply with the outcomes after event `seq`, or with the replay that leads to `outcome`."""
