@@ -1,8 +1,11 @@
 """The sentences with which the Paxos puzzles of lab 14 end."""
 
+from dataclasses import replace
+
 from clusterlab.core.display.narration import Point
 from clusterlab.protocols.paxos import Accept
 from clusterlab.protocols.paxos_narrator import PaxosNarrator
+from clusterlab.replay.drawings import Drawings
 from clusterlab.sim import Simulation
 
 
@@ -14,7 +17,17 @@ def _narrated(sim: Simulation) -> PaxosNarrator:
 
 def two_values(sim: Simulation) -> Point | None:
     """Explain why two values are chosen."""
-    return _narrated(sim).damage()
+    if (point := _narrated(sim).damage()) is None:
+        return None
+    drawings = Drawings(sim.trace)
+    drawings.follow(len(sim.trace))
+    labels = {
+        change.node: f"forgot promise {figure['forgot']}"
+        for change in drawings.changes
+        for figure in change.figures
+        if figure["name"] == "promised" and "forgot" in figure
+    }
+    return point._replace(evidence=replace(point.evidence, labels=labels))
 
 
 def last_proposal(sim: Simulation) -> Point:

@@ -71,6 +71,8 @@ class Reply(CallReply, says=lambda m: "Done" if m.result is None else f"The resu
     def tag_in_views(self) -> Tag:
         if self.result is None:
             return Tag("Done", ..., without_value="Answer: None")
+        if self.result == {}:  # such as a statement that reads no rows
+            return Tag("Done", ..., without_value="Answer: {}")
         if isinstance(self.result, bool):
             return Tag("Yes" if self.result else "No", ...)
         return Tag("Answer", self.result)

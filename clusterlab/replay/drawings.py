@@ -89,12 +89,19 @@ class Drawings:
         walk: A new walk that reruns the nodes for another purpose too. If anything else advances
             it, no more figures are computed.
         keeps_copies: Whether to keep copies of the work so far, which make `rewound` quick.
+        shows_overwritten: Whether a value names the one that it has replaced, as in a puzzle.
     """
 
     def __init__(
-        self, trace: Trace, walk: Walk | None = None, *, keeps_copies: bool = False
+        self,
+        trace: Trace,
+        walk: Walk | None = None,
+        *,
+        keeps_copies: bool = False,
+        shows_overwritten: bool = False,
     ) -> None:
         self.trace = trace
+        self._shows_overwritten = shows_overwritten
         self.changes: list[Change] = []
         self.reached = 0
         """The figures have been computed for all events before this sequence number."""
@@ -287,6 +294,10 @@ class Drawings:
         shown = []
         for figure in declared:
             old = before.get((figure["kind"], figure["name"]))
+            if figure["kind"] == "value" and _has_siblings(
+                figure, declared, self._shown.get(name, [])
+            ):
+                old = None
             shown.append({**figure, **self._derived(figure, old, event, clock)})
         self._declared[name], self._shown[name] = declared, shown
         self.changes.append(Change(event.seq, name, shown))
@@ -322,8 +333,10 @@ class Drawings:
         kind = figure["kind"]
         if kind == "log":
             return self._log_history(figure, old, event)
-        if kind == "value" and figure["compare"] and figure["text"] is not None:
-            return {"shade": self._shade(kind, figure["text"])}
+        if kind == "value":
+            former = self._former_value(figure, old, event) if old else {}
+            is_colored = figure["compare"] and figure["text"] is not None
+            return former | ({"shade": self._shade(kind, figure["text"])} if is_colored else {})
         if kind in ("items", "stream"):
             items = figure["items"]
             if kind == "items" and old is not None and event.kind in ("kill", "error"):
@@ -339,6 +352,20 @@ class Drawings:
             left_ms = (figure["expires"] - clock_at(event, clock)) / clock.rate
             return {"period": [round(event.at_ms, 1), round(event.at_ms + left_ms, 1)]}
         return {}
+
+    def _former_value(self, value: FigureJson, old: FigureJson, event: AnyEvent) -> FigureJson:
+        """Return the text that a crash has erased, or that the value has replaced.
+
+        An erased text stays until the node has it again, or replaces the value that came after it.
+        """
+        text, before = value["text"], old["text"]
+        if text == before:
+            return {name: old[name] for name in ("forgot", "was") if name in old}
+        if before is None:
+            return {"forgot": old["forgot"]} if old.get("forgot", text) != text else {}
+        if event.kind in ("kill", "error", "restart"):
+            return {"forgot": before} if text is None else {}
+        return {"was": before} if self._shows_overwritten and value["compare"] else {}
 
     def _log_history(self, log: FigureJson, old: FigureJson | None, event: AnyEvent) -> FigureJson:
         """Return a log's lost entries, where it diverges from the others, and its entries there.
@@ -423,6 +450,12 @@ def _figures_on_disk(node: Node, disk: dict[str, Any], converted: Converted) -> 
     """
     figures = _figures_of(restart(node, disk), converted)
     return [figure for figure in figures if figure["kind"] != "error"]
+
+
+def _has_siblings(value: FigureJson, *versions: list[FigureJson]) -> bool:
+    """Return whether any of these lists of figures has several values with this one's name."""
+    key = "value", value["name"]
+    return any(sum((one["kind"], one["name"]) == key for one in own) > 1 for own in versions)
 
 
 def _lost_entries(old: FigureJson, new: FigureJson) -> list[list[Any]]:

@@ -35,7 +35,7 @@ DEPTH_MAX = 4
 """The maximum nesting depth at which to look for a log entry's term and command."""
 TERM_FIELDS = ("term", "epoch", "view", "ballot")
 WRITER_FIELDS = ("client", "writer")
-ITEM_STATES = ("active", "pending", "stopping", "failing")
+ITEM_STATES = ("active", "pending", "stopping", "failing", "lost")
 
 _CONTROL = re.compile(r"[\x00-\x1f\ud800-\udfff\ufffe\uffff]")
 
@@ -207,7 +207,23 @@ def _log(log: draw.Log) -> FigureJson:
         "applied": _integer(log.applied),
         "lost": [],
         **_followers(log),
+        **_retries(log, range(max(start + 1, first - CELLS_MAX), last + 1)),
     }
+
+
+def _retries(log: draw.Log, indexes: range) -> FigureJson:
+    """Return `[index, index of the first copy]` for each of these entries that is a retry."""
+    if log.request is None:
+        return {}
+    entries, start = log.entries, int(log.start)
+    firsts: dict[object, int] = {}
+    retries = []
+    for index in indexes:
+        entry = entries.get(index) if isinstance(entries, Mapping) else entries[index - start - 1]
+        request = None if entry is None else log.request(entry)
+        if request is not None and firsts.setdefault(request, index) != index:
+            retries.append([index, firsts[request]])
+    return {"retries": retries} if retries else {}
 
 
 def _followers(log: draw.Log) -> FigureJson:
@@ -445,10 +461,13 @@ OPTIONAL_FIELDS = {
     "pin": (int, _INT),
     "unheard": [int],
     "refused": [int],
+    "retries": [(int, int)],
+    "forgot": str,
+    "was": str,
     "entry": int,
     "majority": bool,
 }
-"""The fields that only some logs or quorums have."""
+"""The fields that only some logs, values or quorums have."""
 
 
 def matches_schema(value: Any, schema: Any) -> bool:

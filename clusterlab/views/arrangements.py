@@ -233,6 +233,15 @@ def _groups(servers: Sequence[NodeId], trace: Trace) -> Regions | None:
     return next((groups for groups in groupings if TWO <= len(groups) <= most), None)
 
 
+def homes_of(trace: Trace) -> dict[NodeId, str]:
+    """Return the rack, zone or the like of each server that has one, if there are a few of them."""
+    for field in PLACE_FIELDS:
+        groups = _by_field([node for node in trace.nodes if field in vars(node)], field)
+        if TWO <= len(groups) <= GROUPS_MAX and any(len(group) > 1 for group in groups.values()):
+            return {node: name for name, group in groups.items() for node in group}
+    return {}
+
+
 def _by_field(nodes: Sequence[Node], field: str) -> Regions:
     groups: dict[str, list[NodeId]] = {}
     for node in nodes:

@@ -117,7 +117,14 @@ class LogMoments:
         sends = [event.seq for event in outputs if event.kind == "send"]
         has_waited = step.data.get("src") in self._trace.meta.get("servers", ())
         evidence = Evidence(sends if has_waited else None, entry=entry.position)
-        if log["committed"] is not None and log["committed"] >= entry.position:
+        if original := dict(log.get("retries", ())).get(entry.position):
+            text = (
+                f"The client retries, so {node} appends {label} again. The two copies count as one."
+            )
+            # The captions stay with the first copy, which is the one that takes effect.
+            ends = not any(one.position == original for one in self._followed.values())
+            yield Moment("commit", Chapter(step.seq, text, claim, evidence), ends, entry=label)
+        elif log["committed"] is not None and log["committed"] >= entry.position:
             text += ", and commits it before any other node has it."
             yield Moment("commit", Chapter(step.seq, text, claim, evidence), ends=True, entry=label)
         elif log["committed"] is not None:

@@ -20,7 +20,7 @@ from clusterlab.core.files.text import save_text
 from clusterlab.core.trace import Trace, as_trace, no_garbage_collection
 from clusterlab.core.trace_events import is_external
 from clusterlab.replay.drawings import Drawings
-from clusterlab.views.arrangements import AUTO, LayoutName, arrangements
+from clusterlab.views.arrangements import AUTO, LayoutName, arrangements, homes_of
 from clusterlab.views.chapters import Chapter, automatic_chapters, end_of_step, find_chapters
 from clusterlab.views.damage import damage_message
 from clusterlab.views.evidence import EvidenceFinder
@@ -107,6 +107,7 @@ def history_message(
         "left_out": start,
         "damage": damage_message(trace),
         "automatic": layout == AUTO,
+        "homes": homes_of(trace),
         "source": Source.of(trace)._asdict(),
         "foresees_losses": trace.foresees_losses,
         "epoch_names": epoch_names(trace),

@@ -78,14 +78,20 @@ def short_names(names: Sequence[str], length: int) -> dict[str, str]:
 
     >>> short_names(["commander", "lieutenant2", "n1"], 6)
     {'commander': 'C', 'lieutenant2': 'L2', 'n1': 'n1'}
+    >>> short_names(["shop", "seats"], 3)
+    {'shop': 'Sh', 'seats': 'Se'}
     """
 
     def initials(name: str) -> str:
         parts = re.findall(r"([^\W\d_])[^\W\d_]*|([0-9]+)", name)
         return "".join(letter or number for letter, number in parts).upper()
 
-    texts = {name: name if len(name) <= length else initials(name) for name in names}
-    are_distinct = len(set(texts.values())) == len(texts)
-    if are_distinct and all(0 < len(text) <= length for text in texts.values()):
-        return texts
+    def start(name: str) -> str:
+        return name[0].upper() + name[1:2] if name.isalpha() else ""
+
+    for shorten in (initials, start):
+        texts = {name: name if len(name) <= length else shorten(name) for name in names}
+        are_distinct = len(set(texts.values())) == len(texts)
+        if are_distinct and all(0 < len(text) <= length for text in texts.values()):
+            return texts
     return shorten_all(names, length)

@@ -7,9 +7,22 @@ from clusterlab.core.errors import ScenarioError
 from clusterlab.course.lab_35_disaster_recovery import drills, puzzles
 from clusterlab.course.lab_35_disaster_recovery.questions import power_cut
 from clusterlab.design import AppServers, Database, Design, Users
+from clusterlab.views.traffic.samples import Sample
 from tests.labs.test_traffic import SEEDS, own_progress  # noqa: F401 - a fixture
 
 US_FIRST, EU_FIRST = ["us", "eu"], ["eu", "us"]
+
+
+@pytest.mark.long
+def test_the_animation_has_the_capacity_that_the_drills_assume():
+    zones = ["us/a", "us/b"]
+    database = Database(replicas=3, replication="raft", zones=["us/a"])
+    run = watch_traffic(drills.with_load(Design(Users(), AppServers(2, zones=zones), database)))
+    run.run(2_000)
+    assert Sample.total(run.recent(1_000)).share() == 1
+    run.inject(Kill("us/b"))
+    run.run(4_000)
+    assert Sample.total(run.recent(2_000)).share() == pytest.approx(25 / 40, abs=0.05)
 
 
 def animation():

@@ -39,7 +39,7 @@ __all__ = [
     "Ranges", "Request", "Stream", "Value", "Vote", "VotingRule",
 ]  # fmt: skip
 
-ItemState: TypeAlias = Literal["active", "pending", "stopping", "failing"]
+ItemState: TypeAlias = Literal["active", "pending", "stopping", "failing", "lost"]
 
 
 @dataclass(frozen=True)
@@ -66,6 +66,8 @@ class Log:
             mark it on the follower's log.
         match_index: On a leader, the highest index that each follower is known to have. The views
             mark it on the follower's log.
+        request: If the node applies a retried request only once, a function that identifies an
+            entry's request, or returns None. The views mark later entries for it as retries.
     """
 
     entries: Sequence[Any] | Mapping[int, Any]
@@ -79,13 +81,15 @@ class Log:
     writer: Callable[[Any], NodeId | None] | None = None
     next_index: Mapping[NodeId, int] | None = None
     match_index: Mapping[NodeId, int] | None = None
+    request: Callable[[Any], Hashable | None] | None = None
 
 
 @dataclass(frozen=True)
 class Value:
     """A named value. Equal values have the same color, and replicas that disagree are marked.
 
-    Return several values with the same name to show siblings.
+    Return several values with the same name to show siblings. The views keep a value that a crash
+    has erased in sight, and in a puzzle also the one that was overwritten last.
 
     Args:
         name: A key or a field name.
@@ -208,8 +212,8 @@ class Item:
     Args:
         label: The item's name. Items with the same label on different nodes represent the same
             object.
-        state: "active" (running or working), "pending" (starting or waiting), "stopping" or
-            "failing".
+        state: "active" (running or working), "pending" (starting or waiting), "stopping",
+            "failing", or "lost" for data that is gone.
         group: Items of the same group, such as a version or a job, have the same color.
         note: A short second line. By default, an item that isn't active shows its state here.
         progress: How complete the item is, from 0 to 1. The item's box is filled in proportion.

@@ -15,6 +15,8 @@ from clusterlab.protocols.clocks.vector import format_vector
 
 OFFICES = ("west", "east")
 KEY = "name"
+NAMES = ("Bob", "Cy", "Dee", "Eve")
+"""The names in the order in which the player writes them."""
 SKEW_S = 5
 
 
@@ -57,6 +59,7 @@ class Office(ClockStore):
 
     wall_ms: int = volatile(0)
     latest: tuple[Written, ...] = volatile(())  # the latest write, even if it was discarded
+    lost: tuple[Written, ...] = volatile(())  # the writes that it has discarded for an older name
 
     @property
     def versions(self) -> tuple[Written, ...]:
@@ -89,6 +92,19 @@ class Office(ClockStore):
                 self.send(other(self.id), version)
         else:
             super().on_invoke(src, m)
+            self._note_losses(self.latest)
+
+    def on_written(self, src: NodeId, m: Written) -> None:
+        before = self.versions
+        super().on_written(src, m)
+        self._note_losses((*before, m))
+
+    def _note_losses(self, writes: Iterable[Written]) -> None:
+        """Remember the writes that are newer than every name that the office has kept."""
+        kept = [one.value for one in self.versions]
+        newest = max((at for at, name in enumerate(NAMES) if name in kept), default=-1)
+        writes = dict.fromkeys((*self.lost, *writes))
+        self.lost = tuple(one for one in writes if one.value in NAMES[newest + 1 :])
 
     def status(self) -> dict[str, Any]:
         time = self.wall_ms if isinstance(self, WallClockStore) else self.current_timestamp()
@@ -99,4 +115,9 @@ class Office(ClockStore):
             draw.Item(one.value, group=one.value, note=self.timestamp_in_words(one.time))
             for one in self.versions
         ]
-        return [draw.Items("", names or [draw.Item("Ada", group="Ada")])]
+        names = names or [draw.Item("Ada", group="Ada")]
+        names += [
+            draw.Item(f"{one.value} lost", "lost", note=self.timestamp_in_words(one.time))
+            for one in self.lost
+        ]
+        return [draw.Items("", names)]

@@ -9,7 +9,8 @@ True
 """
 
 from clusterlab.core.errors import ScenarioError
-from clusterlab.course.lab_02_time_and_order.ticket import NAMES, LostLastWrite, LostOverwrite
+from clusterlab.course.lab_02_time_and_order.offices import NAMES
+from clusterlab.course.lab_02_time_and_order.ticket import LostLastWrite, LostOverwrite
 from clusterlab.notebook.playing.operator_game import OperatorGame
 from clusterlab.protocols.clocks import ClockStore, LamportStore, VectorStore, WallClockStore
 
@@ -28,7 +29,7 @@ def lose_an_overwrite(store: type[ClockStore] = WallClockStore) -> OperatorGame:
     if issubclass(store, WallClockStore):
         return LostOverwrite(store, "Make an office discard Cy and keep Bob.", NAMES[:2])
     goal = "Make an office confirm a new name, but keep the one that it already had."
-    return LostOverwrite(store, goal, (*NAMES, "Eve"))
+    return LostOverwrite(store, goal, NAMES)
 
 
 def lose_the_last_write(store: type[ClockStore] = LamportStore) -> OperatorGame:

@@ -15,6 +15,7 @@ from clusterlab.core.node import Message, NodeId
 from clusterlab.core.spec import Put
 from clusterlab.course.lab_02_time_and_order.offices import (
     KEY,
+    NAMES,
     OFFICES,
     SKEW_S,
     Office,
@@ -31,7 +32,6 @@ from clusterlab.sim import Simulation
 MOVE_S = 2
 START_MS = 10_005
 """Late enough to set a clock back, and just after the clocks in the picture have advanced."""
-NAMES = ("Bob", "Cy", "Dee")
 
 
 class Turn(NamedTuple):
@@ -53,7 +53,9 @@ class TicketGame(OperatorGame):
 
     _points_at_deciding_move = True
 
-    def __init__(self, store: type[ClockStore], goal: str, names: tuple[str, ...] = NAMES) -> None:
+    def __init__(
+        self, store: type[ClockStore], goal: str, names: tuple[str, ...] = NAMES[:3]
+    ) -> None:
         self._office_class: type[Office] = type(store.__name__, (Office, store), {})
         self.has_vectors = issubclass(store, VectorStore)
         self._has_wall_clock = issubclass(store, WallClockStore)

@@ -1,13 +1,17 @@
 """Lab 18's puzzles: a mover has been replaced, but its `Install` is still in flight."""
 
+from dataclasses import replace
 from functools import partial
 
 from clusterlab.core.display import draw
-from clusterlab.core.node import NodeId
+from clusterlab.core.display.narration import Point
+from clusterlab.core.node import NodeId, volatile
 from clusterlab.core.spec import Buy
 from clusterlab.course.puzzle_setup import deliver_within, puzzle
 from clusterlab.notebook.playing.network_game import NetworkGame
+from clusterlab.protocols.client import Reply
 from clusterlab.protocols.sharding import Mover, SlotClient, SlotServer, Unfenced
+from clusterlab.protocols.sharding.messages import Install, Pairs
 from clusterlab.protocols.sharding.slots import Move
 from clusterlab.sim import Simulation
 
@@ -22,6 +26,26 @@ class _Mover(Mover):
 
     def drawing(self) -> list[draw.Figure]:
         return []
+
+
+class _Server(SlotServer):
+    """Keeps the sales that an `Install` has erased in the picture."""
+
+    erased: Pairs = volatile(())
+
+    def on_install(self, src: NodeId, m: Install) -> None:
+        before = self.values.get(0, ())
+        super().on_install(src, m)
+        self.erased += tuple(sale for sale in before if sale not in self.values.get(0, ()))
+
+    def drawing(self) -> list[draw.Figure]:
+        erased = [draw.Item(f"{key}={value}", "lost", note="erased") for key, value in self.erased]
+        return [
+            replace(figure, items=[*figure.items, *erased])
+            if isinstance(figure, draw.Items)
+            else figure
+            for figure in super().drawing()
+        ]
 
 
 def _order(sim: Simulation, customer: str, server: NodeId) -> None:
@@ -48,12 +72,30 @@ def _is_sold_twice(sim: Simulation) -> bool:
     return sum(order.value is True for order in sim.history.ok()) > 1
 
 
+def _why_sold_twice(sim: Simulation) -> Point | None:
+    """Tell which server sold the seat when, and show the `Install` that let it."""
+    if not _is_sold_twice(sim):
+        return None
+    sends = sim.trace.of("send")
+    first, second, *_ = (e for e in sends if e.data["msg"] == Reply(1, result=True))
+    arrivals = (e for e in sim.trace.of("deliver") if isinstance(e.data["msg"], Install))
+    late = [e.cause or 0 for e in arrivals if e.data["src"] == "mover-1" and e.seq < second.seq]
+    return Point(
+        f"Why was seat {SEAT} sold twice?",
+        f"{first.node} sold seat {SEAT} to {first.data['dst']}. {second.node} sold it to "
+        f"{second.data['dst']} from a copy of the slot that lacked that sale.",
+        evidence=draw.Evidence([*late[-1:], second.seq]),
+    )
+
+
 def _sell_twice(server: type[SlotServer], *plan: Move) -> NetworkGame:
+    shown: type[SlotServer] = type(server.__name__, (_Server, server), {})
     return puzzle(
-        server.group(2, slots=1, serving=1),
+        shown.group(2, slots=1, serving=1),
         partial(_replace_the_mover, plan),
         _is_sold_twice,
         f"Get both Ada and Bob a ticket for seat {SEAT}.",
+        cause=_why_sold_twice,
     )
 
 

@@ -79,7 +79,7 @@ class Storage(Node):
         self.on_heartbeat_due(HeartbeatDue())
 
     def status(self) -> dict[str, Any]:
-        return {"role": "server", "epoch": 0, "label": f"rack {self.rack}"}
+        return {"role": "server", "epoch": 0, "label": ""}
 
     def drawing(self) -> list[draw.Figure]:
         return [draw.Items("chunks", [draw.Item(c, group=c) for c in sorted(self.chunks)])]
@@ -128,5 +128,5 @@ class Metadata(Node):
             count = len(self.holders_of(chunk))
             state: draw.ItemState = "active" if count >= REPLICAS else "pending"
             note = f"×{count}" if count else "lost"
-            items.append(draw.Item(chunk, state if count else "stopping", chunk, note))
+            items.append(draw.Item(chunk, state if count else "lost", chunk, note))
         return [draw.Items("replicas", items)]

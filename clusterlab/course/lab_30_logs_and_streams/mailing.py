@@ -178,15 +178,27 @@ class Mailing(OperatorGame):
         return [Proceed(_action(held[1])), *(() if self.fault else self._faults)] if held else []
 
     def position(self) -> dict[str, Any]:
-        """Add what the workers have done so far, and the requests that caused a duplicate."""
-        requests = self.trace.of("deliver", node="mail")
-        repeated = [e.seq for e in requests if self.emails[e.data["msg"].record.label] > 1]
+        """Add what the workers have done so far, and the requests that did the harm."""
         return {
             **super().position(),
-            "evidence": repeated if repeated and self.reached else None,
+            "evidence": {"messages": self._harmful_requests()} if self.reached else None,
             "help": "You decide when w1 proceeds, and when it fails. You can undo any move.",
             "transcript": {"columns": ["w1", "w2"], "rows": [*self._transcript]},
         }
+
+    def _harmful_requests(self) -> list[int]:
+        """Return both requests for a repeated email, or else the commit that skipped one."""
+        sends = self.trace.of("send")
+        emails = ((e.seq, e.data["msg"]) for e in sends)
+        repeated = [
+            seq
+            for seq, m in emails
+            if isinstance(m, ApplyRecord) and self.emails[m.record.label] > 1
+        ]
+        commits = [
+            e.seq for e in sends if e.node == "w1" and isinstance(e.data["msg"], CommitOffset)
+        ]
+        return repeated or commits[-1:]
 
     def _start(self) -> Simulation:
         self._transcript: list[tuple[NodeId, str, str]] = []

@@ -1,6 +1,7 @@
 """Lab 35's drills, which crash a zone or a region in the simulator and measure the damage."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from statistics import median
 from typing import NamedTuple
@@ -8,6 +9,8 @@ from typing import NamedTuple
 from clusterlab.core.display.tables import Metrics, Table
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
+from clusterlab.course.lab_35_disaster_recovery.shop import ORDERS_PER_S, Customers, at_shop_speed
+from clusterlab.design import AppServers, Design, Users
 from clusterlab.design.regions import (
     LOCAL_DELAY_MS,
     REGION_DELAY_MS,
@@ -19,7 +22,7 @@ from clusterlab.protocols.replication import Asynchronous, Synchronous
 from clusterlab.protocols.ticket_shop import BoxOffice
 from clusterlab.sim import Simulation
 
-__all__ = ["failback_drill", "region_drill"]
+__all__ = ["failback_drill", "region_drill", "with_load"]
 
 LOST = "tickets lost"
 CRASH_MS, RETURN_MS, FAILBACK_MS, END_MS = 2_000, 6_000, 8_000, 11_000
@@ -43,6 +46,15 @@ class _Sale(NamedTuple):
     at_ms: float
     latency_ms: float
     is_lost: bool
+
+
+def with_load(design: Design) -> Design:
+    """Give a design the orders and the app servers' speed that the lab's challenge assumes."""
+    parts = [at_shop_speed(part) if isinstance(part, AppServers) else part for part in design.parts]
+    for at, part in enumerate(parts):
+        if isinstance(part, Users):
+            parts[at] = replace(part, requests_per_s=ORDERS_PER_S, writes=1, node=Customers)
+    return Design(*parts, zones=design.zones)
 
 
 def _start_database(office: str, replication: str, regions: Sequence[str], seed: int) -> Simulation:

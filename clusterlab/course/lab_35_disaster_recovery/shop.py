@@ -72,10 +72,15 @@ def _showing_tickets(base: type[Node]) -> type[Node]:
     return type(base.__name__, (base,), {"status": status})
 
 
+def at_shop_speed(app: AppServers) -> AppServers:
+    """Return app servers that each handle `ORDERS_PER_APP` orders per second."""
+    return replace(app, slots=1, service_ms=1000 // ORDERS_PER_APP, queue_max=2)
+
+
 def equipped(design: Design) -> Design:
     """Give the app servers their speed, and let each copy show how many tickets it has."""
     customers, app, *copies = design.parts
     assert isinstance(app, AppServers)
-    app = replace(app, slots=1, service_ms=1000 // ORDERS_PER_APP, queue_max=2)
+    app = at_shop_speed(app)
     copies = [replace(part, node=_showing_tickets(part.default_node())) for part in copies]
     return Design(customers, app, *copies, zones=design.zones)

@@ -35,6 +35,7 @@ from clusterlab.sim.world import World
 NETWORK = Network(delay_ms=(20, 20))
 LAST_MOMENT_MS = 30
 """How long before a deadline a wait ends: enough for one message, but not for two in a row."""
+ARROWS_MAX = 3
 MOVES_MAX = 100
 """The maximum number of moves in one game. The limit keeps undo fast."""
 EVENTS_MAX = 2_000
@@ -250,6 +251,7 @@ class TraitorGame(Game[Lie | Wait]):
             "reactions": self._narration[1:],
             "moves": len(self.moves),
             "since_ms": self._since_ms,
+            "evidence": {"messages": lies} if (lies := self._latest_lies()) else None,
             "traitors": self.traitors,
             "receivers": self._honest(),
             "fill_ins": [self._offer(fill_in, suggestions) for fill_in in self._fill_ins],
@@ -272,6 +274,14 @@ class TraitorGame(Game[Lie | Wait]):
                     self.send(dst, message, src)
                 case _:
                     raise ScenarioError("That move isn't available. Choose another one.")
+
+    def _latest_lies(self) -> list[int]:
+        """Return the events that sent the player's latest messages, which the picture shows."""
+        sends = (
+            e for e in self.trace.of("send") if e.node in self.traitors and e.cause is not None
+        )
+        lies = [e.seq for e in sends if isinstance(self.trace[e.cause or 0].data.get("msg"), Tell)]
+        return lies[-ARROWS_MAX:]
 
     def _has_waited(self) -> bool:
         """Whether the honest nodes have had the time to react to the attack."""

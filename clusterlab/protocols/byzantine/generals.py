@@ -16,6 +16,7 @@ from typing import Any, Literal, Self, TypeAlias
 
 from clusterlab.core.display import draw
 from clusterlab.core.errors import ScenarioError
+from clusterlab.core.message import Tag
 from clusterlab.core.node import Message, Node, NodeId, Timer, volatile
 from clusterlab.protocols.byzantine.signatures import Signed, signatures_in
 
@@ -59,6 +60,13 @@ class SignedReport(Message, says=_signed_report):
     """A signed message: the sender forwards an `Order` or `SignedReport` that it has received."""
 
     received: Signed
+
+    def tag_in_views(self) -> Tag:
+        """Name the plan, and who has signed it."""
+        chain = [*signatures_in(self)][::-1]
+        signers = " and ".join(link.signer for link in chain)
+        kind = "Forged order:" if any(link.forged for link in chain) else "Signed order:"
+        return Tag(kind, chain[0].message.plan, f"by {signers}")
 
 
 class RoundEnds(Timer, says="End the round"):

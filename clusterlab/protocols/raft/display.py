@@ -9,7 +9,7 @@ from clusterlab.core.node import NodeId
 from clusterlab.core.quorum import is_majority, majority
 from clusterlab.core.spec import Buy, Put
 from clusterlab.protocols.raft.interface import RaftServer
-from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, Entry, GivenEntry
+from clusterlab.protocols.raft.messages import CANDIDATE, LEADER, Command, Entry, GivenEntry
 
 MEANINGS = {
     "m.term < self.current_term": "{src}'s message is from term {0}, and {node} is in term {1}",
@@ -50,11 +50,19 @@ def log_marks(server: RaftServer) -> dict[str, dict[str, int]]:
     return {"log": {**progress, "start": server.offset}}
 
 
+def _request_of(entry: Entry) -> tuple[NodeId, int] | None:
+    """A client's request, which is the same in a retry. The entries of a setup have none."""
+    command = None if isinstance(entry, GivenEntry) else entry.command
+    return (command.client, command.serial) if isinstance(command, Command) else None
+
+
 def figures(
     server: RaftServer,
     log: tuple[Entry, ...],
     votes: Collection[NodeId],
     is_quorum: Callable[[Collection[NodeId]], bool],
+    *,
+    skips_retries: bool,
 ) -> list[draw.Figure]:
     """The diagrams that views show for a server: its log, its vote and its progress to a quorum.
 
@@ -72,6 +80,7 @@ def figures(
         start=server.offset,
         next_index=server.next_index if is_leader else None,
         match_index=server.match_index if is_leader else None,
+        request=_request_of if skips_retries else None,
     )
     shown: list[draw.Figure] = [drawn]
     if not (log and log[-1].term == server.current_term and log[-1].command):

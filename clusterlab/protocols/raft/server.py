@@ -636,7 +636,8 @@ class Raft(Node):
         return display.describe_change(name, before, self)
 
     def drawing(self) -> list[draw.Figure]:
-        return display.figures(self, self.log, self.votes, self.is_quorum)
+        skips = (type(self).apply, type(self).is_new) == (Raft.apply, Raft.is_new)
+        return display.figures(self, self.log, self.votes, self.is_quorum, skips_retries=skips)
 
     def possible_outcomes(self, now: ClusterState) -> dict[str, Goal]:
         """Ask whether the entries at stake can survive, and whether they can be overwritten."""

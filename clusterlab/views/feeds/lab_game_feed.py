@@ -43,7 +43,7 @@ def position_message(game: Game) -> dict[str, Any]:
     """Return the message that shows the game's current position in the browser."""
     with game.lock:
         trace, position = game.trace, game.position()
-        drawings = Drawings(trace)
+        drawings = Drawings(trace, shows_overwritten=True)
         message = replay_message(trace, layout=game.layout, drawings=drawings, chapters=())
         if position.get("kind") == "network":
             finder = EvidenceFinder(drawings)

@@ -17,6 +17,7 @@ from clusterlab.views.shorten import shorten_all
 from clusterlab.views.state import State
 from clusterlab.views.static.log_rows import (
     ERASED_DROP,
+    LOST_RED,
     has_overwritten,
     log_row,
     log_window,
@@ -217,6 +218,8 @@ def _value(value: FigureJson, context: Context) -> Iterator[Markup]:
             cell_style(sibling["shade"], sibling["text"]) if known and sibling["compare"] else GRAY
         )
         lines = texts[sibling["text"] or ""], versions[sibling["version"]]
+        if "forgot" in sibling:
+            lines = lines[0], f"forgot {sibling['forgot']}"
         yield _box(number * width, width - 3, style, *lines, solid=known)
 
 
@@ -287,6 +290,8 @@ def _items(figure: FigureJson, context: Context) -> Iterator[Markup]:
             style, note, solid = (BAD, INK), "duplicate", False
         elif item["state"] in ("stopping", "failing"):
             style = (BAD, INK)
+        elif item["state"] == "lost":
+            style, solid = (LOST_RED, BACKGROUND), True
         yield _box(
             (ITEM_WIDTH + 4) * number, ITEM_WIDTH, style, labels[item["label"]], note, solid=solid
         )

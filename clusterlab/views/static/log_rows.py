@@ -134,7 +134,9 @@ def log_row(
     for index, x in window.lefts.items():
         yield text_at(x + width / 2, 10, str(index), 9, MUTED, "middle")
         if cell := cells.get(index):
-            yield from _entry(cell, x, window, entry_look(log, index, cell[1], window.lost_labels))
+            look = entry_look(log, index, cell[1], window.lost_labels)
+            is_retry = index in dict(log.get("retries", ()))
+            yield from _entry(cell, x, window, look, "retry" if is_retry else "")
             if index in lost:
                 erased = join_html(_erased(lost[index], x, window))
                 yield element("g", erased, transform=f"translate(0 {ERASED_DROP})")
@@ -157,7 +159,9 @@ def _rect(x: float, width: float, **paint: Any) -> Markup:
     return element("rect", x=float(x), y=TOP, width=float(width), height=HEIGHT, rx=4, **paint)
 
 
-def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[Markup]:
+def _entry(
+    cell: list[Any], x: float, window: LogWindow, look: str, text: str = ""
+) -> Iterator[Markup]:
     """Draw an entry in the color of its epoch or, without epochs, of its writer."""
     epoch, label, *writer = cell
     number = window.writers.index(writer[0]) if writer and window.writers else None
@@ -171,7 +175,8 @@ def _entry(cell: list[Any], x: float, window: LogWindow, look: str) -> Iterator[
     if epoch is not None:
         yield text_at(x + window.tab_width / 2, BASELINE, str(epoch), 10.5, ink, "middle", 700)
     middle = (window.tab_width + window.cell_width - (WRITER_ROOM if window.writers else 0)) / 2
-    yield text_at(x + middle, BASELINE, window.labels[label], 10, ink, "middle")
+    text = window.labels[label] and (text or window.labels[label])
+    yield text_at(x + middle, BASELINE, text, 10, ink, "middle")
     if number is not None:
         yield writer_mark(number, x + window.cell_width - 7, BASELINE - 4)
 

@@ -2,6 +2,7 @@
 // these in Python (views/evidence.py). Without one, the picture shows the plain facts of a step.
 // The files in topology/ decide where all this goes.
 
+import { leads } from "../dom.js";
 import { hides } from "../hiding.js";
 import { Recent } from "./recent.js";
 
@@ -49,7 +50,9 @@ export class Evidence {
       this.isHeld ? latest.cursor !== cursor.seq : now - latest.since > READ_MS / (latest.seq === undefined ? 8 : 1)
     ) {
       const seq = new Recent(timeline, model, cursor.seq).lastThatMatters(this.isHeld ? undefined : latest.cursor);
-      this.latest = { seq, since: now, cursor: cursor.seq };
+      // A message from before a game's last move hasn't decided that move.
+      const isStale = isAtEnd && timeline.find(seq)?.at_ms < game?.position?.since_ms;
+      this.latest = { seq: isStale ? undefined : seq, since: now, cursor: cursor.seq };
     }
     return this.latest;
   }
@@ -101,13 +104,19 @@ export class Evidence {
   get counts() {
     const { figureHistory, view, model } = this.stage;
     const ownOf = (node) => figureHistory.at(node, view.cursor.seq).find(({ kind }) => kind === "quorum");
+    const isOpen = ({ kind, cells, first, committed }) =>
+      kind === "log" && committed !== null && cells.some((cell, i) => first + i > committed && cell?.[1] !== "no-op");
+    const hasOpenEntry = () => model.servers.some((node) => figureHistory.at(node, view.cursor.seq).some(isOpen));
     const counts =
       this.declared.counts ?? model.servers.flatMap((node) => (ownOf(node) ? { ...ownOf(node), node } : []));
     return counts
       .filter(({ name, entry }) => !hides(model.past.hidden, `quorum ${name} ${entry ? "replicas confirmed" : ""}`))
       .map(({ node, name: title, have, count, of, need, majority, entry }) => {
-        const isEnough = count >= need;
-        const verdicts = isEnough ? [...(majority ? [": a majority"] : []), " ✓"] : [`, needs ${need}`];
+        // Beside an uncommitted entry, the green badge of an election would read as that entry's commit.
+        const isElection = count >= need && !entry && leads(model.nodes.get(node)?.role) && hasOpenEntry();
+        const isEnough = count >= need && !isElection;
+        const success = isElection ? [": elected"] : [...(majority ? [": a majority"] : []), " ✓"];
+        const verdicts = count >= need ? success : [`, needs ${need}`];
         const isOwn = ownOf(node)?.name === title && ownOf(node).count === count;
         const members = this.isHeld ? have : [];
         return { node, title, tally: `${count} of ${of}`, verdicts, isEnough, members, entry, isOwn };
@@ -129,9 +138,8 @@ export function wordingsOf(m, hidden, isFirst, count) {
   let lines = [[name, ...note], name ? [name] : note, note, []];
   if (m.isOrphan) lines = [["sent before the crash"], ["sent earlier"]];
   if (loss) lines = [[]]; // one line fits on a wall
-  let forms = [...new Set(lines.map((parts) => parts.filter(Boolean).join(" · ")))].map((line) => {
+  const forms = [...new Set(lines.map((parts) => parts.filter(Boolean).join(" · ")))].map((line) => {
     return { verb: loss + m.verb, value: m.value, line };
   });
-  if (m.isPending) forms = [forms.at(-1), ...[m.value, ""].map((value) => ({ verb: "", value, line: "" }))];
-  return forms;
+  return m.isPending ? forms.slice(-1) : forms;
 }

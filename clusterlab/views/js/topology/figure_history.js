@@ -2,8 +2,8 @@
 
 import { firstWhere } from "../run/timeline.js";
 import { boxesOnCard, CARD_FIGURES, wantedWidth } from "./cards.js";
-import { groupFigures } from "./figures.js";
-import { entryShade, isErasing, labelChars, lastIndexOf, logWidth } from "./logs.js";
+import { groupFigures, hasSecondLine } from "./figures.js";
+import { entryShade, labelChars, lastIndexOf, logWidth } from "./logs.js";
 import { COMPACT_HEIGHT } from "./sizes.js";
 
 export const OBSERVER = ""; // the owner of the figures that belong to no single node
@@ -21,7 +21,7 @@ class FigureHistory {
     this.arrows = new Map(); // "src dst" -> [src, dst], for every arrow that labels must keep clear of
     this.kinds = new Set(); // the kinds of the peers' figures
     this.widest = new Map(); // name -> key -> the widest group of figures; the peers share one entry
-    this.erasers = new Set(); // the nodes of a replay whose logs discard entries
+    this.erasers = new Set(); // the nodes of a replay that show what they used to have
     this.growth = 0;
     this.hasLeader = false; // whether the stage has seen one of the peers lead
     this.logs = { chars: 0, epochDigits: 0, length: 0, writers: [], epochsOnly: false };
@@ -71,8 +71,8 @@ class FigureHistory {
       if (figure.kind === "value" && figure.compare)
         this.shades.set(figure.text, figure.shade).set(`${figure.name}=${figure.text}`, figure.shade);
       for (const { label, shade } of figure.items ?? []) this.shades.set(label, shade);
+      if (!this.live && hasSecondLine(figure) && (figure.kind === "log" || isPeer)) this.erasers.add(name);
       if (figure.kind !== "log") continue;
-      if (!this.live && isErasing(figure)) this.erasers.add(name);
       logs.length = Math.max(logs.length, lastIndexOf(figure));
       for (const [epoch, label, writer] of figure.cells.filter(Boolean)) {
         if (label.length > logs.chars) logs.chars = Math.max(logs.chars, labelChars(label));
@@ -99,8 +99,8 @@ class FigureHistory {
     const widest = this.widestOf(name);
     for (const [key, group] of groupFigures(figures)) {
       const before = widest.get(key);
-      if (before ? wantedWidth(group, this.logs) <= wantedWidth(before, this.logs) : widest.size >= CARD_FIGURES)
-        continue;
+      const style = group[0].kind === "value" ? { compact: this.isCompact(name) } : this.logs;
+      if (before ? wantedWidth(group, style) <= wantedWidth(before, style) : widest.size >= CARD_FIGURES) continue;
       widest.set(key, group);
       this.growth++;
     }
@@ -112,10 +112,10 @@ class FigureHistory {
   }
 
   // The height that is reserved for a node's figures in a row that is `room` px wide. It is 0 if there are none.
-  heightOf(name, room, hasLane) {
+  heightOf(name, room, hasLane, isStacked) {
     const groups = [...this.widestOf(name)].filter(([, [figure]]) => !hasLane || !this.isInLane(name, figure));
     if (groups.length && this.isCompact(name)) return COMPACT_HEIGHT;
-    const boxes = boxesOnCard(groups, room, { ...this.logs, inRow: this.isOneOfMany(name) });
+    const boxes = boxesOnCard(groups, room, { ...this.logs, inRow: this.isOneOfMany(name), isStacked });
     return Math.max(0, ...[...boxes.values()].map(({ bottom }) => bottom));
   }
 

@@ -5,7 +5,7 @@
 // Each text is [text, x, y, class]. If a shape's `value` names a color, it gets that color.
 
 import { msText } from "../dom.js";
-import { describeLog, logShapes, logWidth } from "./logs.js";
+import { describeLog, ERASED, isErasing, logShapes, logWidth } from "./logs.js";
 import { fit } from "./node_text.js";
 import { CAPTION_CHAR, captionShape, charsIn, differsShape, textShape } from "./shape_parts.js";
 import { shortenAll } from "./shorten.js";
@@ -38,7 +38,36 @@ const versionWidth = ({ version }) => (version ? 9 + VERSION_CHAR * Math.min(ver
 const valueWidth = (value) =>
   Math.max(38, 16 + VALUE_CHAR * Math.min(value.text?.length ?? 0, VALUE_CHARS) + versionWidth(value));
 
-function valueShapes(siblings, width, { compact, allOf }) {
+// What a value has lost in a crash or by being overwritten, or "".
+const formerText = ({ forgot, was }) => (forgot ? `forgot ${fit(forgot, 12)}` : was ? `was ${fit(was, 12)}` : "");
+const formerWidth = (value) => (formerText(value) ? 8 + CAPTION_CHAR * formerText(value).length : 0);
+
+// Whether a figure in a table shows something that it has lost on a line below.
+export const hasSecondLine = (figure) =>
+  figure.kind === "log"
+    ? isErasing(figure)
+    : figure.kind === "value" && figure.text !== null && formerWidth(figure) > 0;
+
+function valuesWidth(siblings, { compact }) {
+  const [first] = siblings;
+  const own = sumOf(siblings.map((value) => valueWidth(value) + 4));
+  const both = compact || first.text === null ? Math.max(own, formerWidth(first)) : own + formerWidth(first);
+  return Math.max(CAPTION_CHAR * Math.min(first.name.length, 24) + 2, both);
+}
+
+// The former value takes the place of an empty one. Otherwise, it is beside the new value, or in a table below it.
+function formerShape(value, x, width, { compact, isTall }) {
+  const [text, w] = [formerText(value), formerWidth(value)];
+  const isBelow = compact && value.text !== null;
+  const left = compact || value.text === null ? 0 : x;
+  if (!text || (isBelow && !isTall) || left + w > width + 1) return null;
+  const { y, h } = isBelow ? ERASED : compact ? { y: 0, h: COMPACT_HEIGHT } : { y: BODY_TOP, h: BODY_HEIGHT };
+  const texts = [[text, w / 2, h / 2 + 4.3, "small middle"]];
+  return { key: "former", kind: value.forgot ? "gone" : "refused", x: left, y, w, h, texts };
+}
+
+function valueShapes(siblings, width, context) {
+  const { compact, allOf } = context;
   const { name } = siblings[0];
   const all = allOf("value", name);
   const shrink = Math.min(1, width / sumOf(siblings.map((value) => valueWidth(value) + 4)));
@@ -63,7 +92,8 @@ function valueShapes(siblings, width, { compact, allOf }) {
     shapes.push({ key: `${i} ${value.text}`, kind, x, w, ...box, ...style });
     x += w + 4 * shrink;
   });
-  return shapes;
+  const former = formerShape(siblings[0], x, width, context);
+  return former ? [...shapes.filter(({ kind }) => kind !== "empty"), former] : shapes;
 }
 
 const quorumCount = ({ name, count, need }) => `${name}: ${count}${count >= need ? " ✓" : ""}`;
@@ -200,15 +230,20 @@ const missingItems = ({ desired, items }) =>
 const itemsCaption = ({ name, desired, active, count }) =>
   desired === null ? `${name}${count || !name ? "" : ": none"}` : `${name}: ${active} of ${desired} desired`;
 
-const ITEM_KINDS = { stopping: "lost", pending: "outline", failing: "failing" };
+const ITEM_KINDS = { stopping: "lost", pending: "outline", failing: "failing", lost: "gone" };
 
-// On a card, items wrap into a few lines.
-function itemsHeight([figure], width, { inRow }) {
+// On a card or on a phone, items wrap into a few lines.
+const isOneLine = ({ inRow, isStacked }) => inRow && !isStacked;
+
+function itemsHeight([figure], width, context) {
+  const inRow = isOneLine(context);
   const lines = Math.ceil((figure.items.length + missingItems(figure)) / charsIn(width + 4, itemWidth(figure) + 4));
   return FIGURE_HEIGHT + (inRow ? 0 : Math.max(0, Math.min(ITEM_LINES, lines) - 1) * (figure.name ? 33 : 44));
 }
 
-function itemShapes([figure], width, { inRow, allOf, copies, dead }) {
+function itemShapes([figure], width, context) {
+  const { allOf, copies, dead } = context;
+  const inRow = isOneLine(context);
   const { name, items, count } = figure;
   const total = items.length + missingItems(figure);
   const w = inRow
@@ -307,9 +342,9 @@ export const FIGURES = {
   },
   value: {
     shapes: valueShapes,
-    width: (siblings) =>
-      Math.max(CAPTION_CHAR * Math.min(siblings[0].name.length, 24) + 2, sumOf(siblings.map((v) => valueWidth(v) + 4))),
-    words: ({ name, text, version }) => `${name} = ${text ?? "none"}${version ? ` (${version})` : ""}`,
+    width: valuesWidth,
+    words: ({ name, text, version, ...former }) =>
+      [`${name} = ${text ?? "none"}${version ? ` (${version})` : ""}`, formerText(former)].filter(Boolean).join(", "),
   },
   quorum: {
     shapes: quorumShapes,

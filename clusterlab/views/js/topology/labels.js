@@ -9,14 +9,13 @@ import {
   CLIENT_RADIUS,
   clientHalfWidth,
   LABELED_NODES_MAX,
+  LINE_HEIGHT,
   MIN_NAMED_RADIUS,
   nameChars,
 } from "./sizes.js";
 import { textWidth } from "./text_width.js";
 
-const SMALL_CHAR_WIDTH = 6.7; // px per character in a label's second line
-const NAME_CHAR_WIDTH = 7.2; // px per character in small labels
-const LINE_HEIGHT = 15;
+const ROW_LINES_MAX = 8; // a longer label is an essay, which the tooltip has in full
 const SHORT_LINE_CHARS = 15; // characters in a shortened line
 const CLIENT_LINE_CHARS = [26, 17, 11];
 const DIAGONALS = ["left up", "right up", "left down", "right down"];
@@ -204,46 +203,57 @@ export function nodeLabels({ model, layout, targets, width, corner, data, view, 
 const labelOf = (node, data) =>
   [node.remark, PALETTE.disks[node.disk]?.words, node.dead ? "" : data.labelOf(node)].filter(Boolean).join(" · ");
 
-// In the rows layout, a node's label is on one line above its figures, or else in a few lines beside the node.
+// Fill lines of `room` px with a label's parts. A part is split only if it is too long for a line of its own.
+function packParts(parts, room, widthOf) {
+  const lines = [];
+  const add = (text, joint) => {
+    if (lines.length && joint && widthOf(lines.at(-1) + joint + text) <= room) lines[lines.length - 1] += joint + text;
+    else lines.push(text);
+  };
+  for (const part of parts) {
+    if (widthOf(part) <= room) add(part, " · ");
+    else
+      for (const [i, word] of part
+        .split(/(?<=,) /)
+        .flatMap(wordsIfWider)
+        .entries())
+        add(word, i ? " " : "");
+  }
+  return lines;
+
+  function wordsIfWider(clause) {
+    return widthOf(clause) <= room ? [clause] : clause.split(" ");
+  }
+}
+
+// In the rows layout, a node's label is above its figures, or else beside the node. It wraps, and `extra` says by how
+// many lines its row has to grow.
 function rowLabel(node, layout, targets, data) {
-  const { labelX, labelWidth, radius, isSlim, isStacked } = layout;
+  const { labelX, labelWidth, radius, isSlim, isStacked, font, letters } = layout;
   const name = !node.client && node.name.length > nameChars(radius) && node.name !== node.role ? node.name : "";
   const label = node.client
     ? describeOperation(node) + node.harm || taskOf(node)
     : labelOf({ ...node, remark: "" }, data);
-  // A caption's remark and a fault come before the epoch, so that they are the last to be left out.
   const [title, ...states] = nodeHeadline(node).split(" · ");
-  const clock = describeSkew(node) && `clock ${describeSkew(node)}`;
-  const parts = [node.remark ? "" : name, title, node.remark, clock, ...states, node.pid, label]
-    .join(" · ")
-    .split(" · ")
-    .filter(Boolean);
+  const skew = describeSkew(node) && `clock set ${describeSkew(node)}`;
+  const parts = [name, title, node.remark, skew, ...states, node.pid, label].join(" · ").split(" · ").filter(Boolean);
+  const widthIn = (style) => (text) => letters * textWidth(text, `${style} ${font}`); // must match drawing.css
   const [x, y] = targets.get(node.name);
   // A node that has stepped forward takes its label along, if its badge leaves room for that.
   const badge = data.badgeBoxes.find(({ top, bottom }) => top < y && y < bottom);
   const inLane = (badge?.left ?? labelX) - (x + radius + 28) - 4;
-  const hasStepped =
-    !isSlim && !(badge && node.remark) && inLane > textWidth(parts[0] ?? "", `600 14px ${layout.font}`);
+  const hasStepped = !isSlim && !(badge && node.remark) && inLane > textWidth(parts[0] ?? "", `600 14px ${font}`);
   if (!hasStepped && !isStacked && data.drawnOf(node.name).length) {
-    const room = Math.floor(labelWidth / (NAME_CHAR_WIDTH * layout.letters));
-    if (node.remark && `${title} · ${node.remark}`.length > room) parts.splice(0, Infinity, node.remark);
-    while (parts.length > 1 && parts.join(" · ").length > room) parts.pop();
-    const top = Math.max(layout.rows.get(node.name).band.y + 12, data.topOf(node.name) - 7);
-    return { dx: labelX - x, dy: top - y, anchor: "start", lines: [fit(parts.join(" · "), room)], small: "row" };
+    const lines = packParts(parts, labelWidth, widthIn("600 12px")).slice(0, ROW_LINES_MAX);
+    const extra = Math.max(0, lines.length - 1);
+    const top = Math.max(layout.rows.get(node.name).band.y + 12, data.topOf(node.name) - 7 - LINE_HEIGHT * extra);
+    return { dx: labelX - x, dy: top - y, anchor: "start", lines, small: "row", extra };
   }
-  const [role = "", ...rest] = parts;
   const left = hasStepped ? x + radius + 28 : labelX;
   const room = hasStepped ? inLane : labelWidth;
-  const chars = room / SMALL_CHAR_WIDTH;
-  // A caption's remark gets a line of its own rather than displace the node's label.
-  const own = node.remark && !isStacked && rest.length > 1 && rest[0].length <= chars ? rest.splice(0, 1) : [];
-  while (rest.length > 1 && rest.join(" · ").length > chars) rest.pop();
-  if (own.length && rest[0].length > chars) rest.pop();
-  const [head, ...more] = wrapText(role, Math.max(chars * 0.8, isSlim ? 0 : SHORT_LINE_CHARS));
-  const below = [...more, ...own, ...wrapText(rest.join(" · "), chars)].filter(Boolean);
-  const fits = below.length <= 2 && below.every((line) => line.length <= chars + 1); // half a part may mislead
-  const lines = [head, ...(fits ? below : more)];
-  const right = left + Math.max(...lines.map((line, i) => line.length * (i ? SMALL_CHAR_WIDTH : 9)));
+  const [head = "", ...more] = packParts(parts.slice(0, 1), room, widthIn("600 14px"));
+  const lines = [head, ...more, ...packParts(parts.slice(1), room, widthIn("12px"))].slice(0, ROW_LINES_MAX);
+  const right = left + Math.max(...lines.map((line, i) => widthIn(i ? "12px" : "600 14px")(line)));
   const half = (LINE_HEIGHT * lines.length) / 2;
   return {
     dx: left - x,
@@ -251,6 +261,7 @@ function rowLabel(node, layout, targets, data) {
     anchor: "start",
     lines,
     box: { left, right, top: y - half, bottom: y + half },
+    extra: lines.length - (isStacked ? 2 : 3),
   };
 }
 

@@ -20,7 +20,7 @@ const CELL_GAP = 3;
 const SKIP_WIDTH = 16; // px for the marker of skipped entries
 const END_ROOM = 6; // px after the last cell, for a nextIndex that points past it
 const WAS = { y: -4, h: 13, baseline: 10.5 }; // px; the tag of an overwritten entry covers the top of its cell
-const ERASED = { y: COMPACT_HEIGHT + 5, h: 18, baseline: 13.3 }; // px; in a tall row, it is below its cell instead
+export const ERASED = { y: COMPACT_HEIGHT + 5, h: 18, baseline: 13.3 }; // px; in a tall row, it is below its cell instead
 const BASELINES = { alone: 15.3, belowTag: 20 };
 export const MATCH_MARK = "M-3.5 0 a3.5 3.5 0 1 0 7 0 a3.5 3.5 0 1 0 -7 0";
 export const NEXT_MARK = "M0 -4.5 L5 3.5 H-5 Z";
@@ -252,6 +252,15 @@ function entryShapes(log, index, cell, box, window, context) {
   const refusal = [`${label} refused`, "refused"].find((text) => text.length * CAPTION_CHAR <= box.w);
   if (entry.kind === "refused" && context.isPlain && refusal)
     return [{ ...entry, tab: 0, texts: [[refusal, box.w / 2, context.baseline, "small middle"]] }];
+  const [, original] = log.retries?.find(([at]) => at === index) ?? [];
+  if (original && !context.epochsOnly) {
+    const room = box.w - entry.tab - 2;
+    const text = [`↻ ${label}: retry`, `↻ retry of ${original}`, "↻ retry"].find(
+      (one) => one.length * CAPTION_CHAR <= room,
+    );
+    const texts = [entry.texts[0], [text ?? "↻", (entry.tab + box.w) / 2, context.baseline, "small middle"]];
+    return [{ ...entry, texts, isRetry: true, about: `${entry.about}, a second copy of entry ${original}` }];
+  }
   if (number < 0 || !context.marksWriters || context.epochsOnly) return [entry];
   return [entry, writerShape(`writer ${index}`, number, box.x + box.w - 7, context.baseline - 4)];
 }
@@ -298,6 +307,7 @@ export function describeLog({
   peers = [],
   unheard = [],
   refused = [],
+  retries = [],
 }) {
   const last = first + cells.length - 1;
   const newest = cells
@@ -307,6 +317,7 @@ export function describeLog({
   if (committed !== null) text.push(`${committed} committed`);
   if (unheard.length) text.push(`committed up to ${Math.max(...unheard)} without this node knowing`);
   if (refused.length) text.push(`at least ${refused.length} refused`);
+  for (const [index, original] of retries) text.push(`entry ${index} is a retry of entry ${original}`);
   if (applied !== null) text.push(`${applied} applied`);
   if (start) text.push(`${start} in a snapshot`);
   if (lost.length) text.push(`overwritten or lost at index ${lost.map(([index]) => index).join(", ")}`);

@@ -2,10 +2,10 @@
 
 import { bodyPath, leads, roleStyle, svg } from "../dom.js";
 import { boxesOnCard } from "./cards.js";
-import { describeFigure, FIGURES, groupFigures } from "./figures.js";
-import { keyShapes, meaningOf, UNHEARD } from "./key.js";
+import { describeFigure, FIGURES, groupFigures, hasSecondLine } from "./figures.js";
+import { keyShapes, meaningOf, RETRY, UNHEARD } from "./key.js";
 import { NARROW } from "./layout.js";
-import { cellKey, hasSeveralWriters, isErasing, knownCells, logWindow } from "./logs.js";
+import { cellKey, hasSeveralWriters, knownCells, logWindow } from "./logs.js";
 import { fit } from "./node_text.js";
 import { CAPTION_CHAR, charsIn, textShape } from "./shape_parts.js";
 import { Shapes } from "./shapes.js";
@@ -79,7 +79,7 @@ export class NodeData {
   topOf(name) {
     const { rows, isStacked } = this.stage.layout;
     const { top, isTall } = rows.get(name);
-    const erases = this.figures.get(name)?.some((figure) => figure.kind === "log" && isErasing(figure));
+    const erases = this.figures.get(name)?.some(hasSecondLine);
     return top - (isTall && erases && !isStacked ? ERASED_LIFT : 0);
   }
 
@@ -187,6 +187,7 @@ export class NodeData {
       isPlain,
       isBrief,
       isBesideNode: Boolean(layout.route),
+      isStacked: layout.isStacked,
     };
     const isGuided = model.past.start === "chapter";
     const showsProgress =
@@ -218,10 +219,10 @@ export class NodeData {
       (layout.table?.isBeside || layout.route) && [...common.windows.values()].some(({ prefix }) => !prefix);
     const rarer = area?.isFull || isGuided ? ["committed", UNHEARD, "discarded", damage.lostWords] : [];
     if (area?.isFull) rarer.push("refused");
-    const only = isPlain ? [`entry's ${history.epochWord}`, "uncommitted", ...rarer] : null;
+    const only = isPlain ? [`entry's ${history.epochWord}`, "uncommitted", RETRY, ...rarer] : null;
     const width = area?.width - (layout.table ? 0 : this.stage.corner.width); // the corner's buttons are at the bottom
     if (isGuided) this.explained.clear(); // a step stands still, so its key explains only what it shows
-    if (area && (isTerse || isGuided || !isPlain))
+    if (area && (isTerse || isGuided || !isPlain || shapes.some(({ isRetry }) => isRetry)))
       shapes.push(...keyShapes(shapes, { ...area, width, font: layout.font }, this.words, this.explained, only));
     const isRushing = this.scrollsFast(common.windows);
     this.shapes.paint(shapes, animate && !isRushing && !(isPlain && common.windows.size)); // sliding entries would overlap

@@ -109,6 +109,7 @@ export class Nodes {
       put(parts.tag, "data-harmed", Boolean(describeHarm(model.nodes.get(name), stage.view.damage.harmed)));
       put(parts.tag, "data-remarked", Boolean(stage.evidence.remarkOn({ name })));
       parts.side = text.side;
+      if (text.extra > (stage.extraLines[name] ?? 0)) stage.extraLines[name] = text.extra;
       const person = model.past.people?.[name];
       if (person) parts.person ??= new Person(parts.name, person);
       if (person) this.obstacles.push(...parts.person.update(model.nodes.get(name), stage));

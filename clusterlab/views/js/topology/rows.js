@@ -3,7 +3,7 @@
 
 import { straightWall } from "./layout.js";
 import { routeThrough, towards } from "./routes.js";
-import { SLIM } from "./sizes.js";
+import { LINE_HEIGHT, SLIM } from "./sizes.js";
 
 export const SERVERS_MAX = 8;
 export const CLIENTS_MAX = 6;
@@ -15,6 +15,7 @@ const HEADER_HEIGHT = 20;
 const VERDICT_HEIGHT = 24;
 const KEY_HEIGHT = 28;
 const WALL_GAP = 30;
+const GROUP = { title: 22, end: 8 }; // px above and below the rows of a group
 const AIR = { wanted: 18, most: 62 }; // px that a server's row gets beyond its needs
 const APART = 5; // px from the middle of a route to each of its directions
 const LEAN = 8; // px by which a route is nearer to its leader, so that two leaders' routes stay apart
@@ -35,12 +36,17 @@ function linesOf(servers, clients, groups) {
 }
 
 // `front` has the servers that step forward. If `isStacked`, each node's figures are below it, at nearly the full width.
-export function inRows({ servers, clients, groups, front, isPlain, isPuzzle }, history, [width, height], isStacked) {
+// `extraLines` has the lines by which labels have wrapped, and `homes` each server's rack or zone, if they have any.
+export function inRows(cluster, history, [width, height], isStacked) {
+  const { servers, clients, groups, front, isPlain, isPuzzle, extraLines, homes } = cluster;
   const { needs, peers } = history;
   const leading = history.leadingOf(servers);
   const first = leading.length ? [leading[0], ...peers] : history.hasHub ? peers : [];
   const ordered = [...new Set([...first.filter((name) => servers.includes(name)), ...servers])];
-  const { lines, hasBypass } = linesOf(ordered, clients, groups);
+  const byHome = [...Map.groupBy(ordered, (name) => homes.get(name) ?? Symbol()).values()].flat();
+  const { lines, hasBypass } = linesOf(byHome, clients, groups);
+  const differsFrom = (step) => (name, i) => homes.has(name) && homes.get(lines[i + step]) !== homes.get(name);
+  const [openers, closers] = [-1, 1].map((step) => lines.filter(differsFrom(step)));
   const walls = lines.filter((name) => name === null).length;
   const isSlim = width < SLIM;
   // On a phone, the lane gets whatever the figures can spare.
@@ -49,16 +55,19 @@ export function inRows({ servers, clients, groups, front, isPlain, isPuzzle }, h
   const labelX = columnX + (isSlim ? 28 : 40);
   const [figuresX, right] = [isStacked ? 76 : labelX, width - (isSlim ? 8 : 14)];
 
-  const figuresHeight = (name) => history.heightOf(name, right - figuresX, true);
+  const figuresHeight = (name) => history.heightOf(name, right - figuresX, true, isStacked);
   // The height of the label above a node's figures. A node that always stands in front has its label beside it.
   const headHeight = (name) => (isStacked ? NODE_HEIGHT + 4 : leading.includes(name) && !isSlim ? 8 : LABEL_HEIGHT);
   const nodeHeight = (name) => (clients.length > 3 && clients.includes(name) ? CLIENT_HEIGHT : NODE_HEIGHT);
+  const wrapOf = (name) => LINE_HEIGHT * (extraLines[name] ?? 0);
   const leastOf = (name) =>
+    wrapOf(name) +
     Math.max(nodeHeight(name), figuresHeight(name) && headHeight(name) + figuresHeight(name)) +
     (history.erasers.has(name) ? ERASED_HEIGHT : 0);
   const header = needs.compact && peers.some(figuresHeight) ? HEADER_HEIGHT : 8;
   const footer = (needs.hasVoters ? VERDICT_HEIGHT : 0) + (isPlain ? (needs.hasLogs ? 16 : 4) : KEY_HEIGHT);
-  const needed = [...servers, ...clients].reduce((sum, name) => sum + leastOf(name), header + footer);
+  const frames = header + footer + openers.length * (GROUP.title + GROUP.end);
+  const needed = [...servers, ...clients].reduce((sum, name) => sum + leastOf(name), frames);
   // A partition mustn't change the size of the nodes, so there is always room for one.
   const least = needed + (isPuzzle || (needs.hasVoters && !walls) ? 0 : WALL_GAP);
   const airIn = (spare) => Math.min(AIR.most, spare / servers.length);
@@ -100,22 +109,33 @@ export function inRows({ servers, clients, groups, front, isPlain, isPuzzle }, h
     const isClient = clients.includes(name);
     const startsTable = name === lines.find((one) => (header === HEADER_HEIGHT ? peers : servers).includes(one));
     if (startsTable) y += header;
+    if (openers.includes(name)) {
+      const x = Math.min(figuresX - 12, columnX - radius - 12) - 5;
+      layout.boxes.push({ name: homes.get(name), x, y, width: width - 1 - x });
+      y += GROUP.title;
+    }
     const pitch = leastOf(name) + (isClient ? 0 : air);
     const row = { x: figuresX, width: right - figuresX, scale: history.isCompact(name) ? scale : 1 };
     row.height = figuresHeight(name) * row.scale;
-    row.isTall = history.isCompact(name) && pitch >= headHeight(name) + row.height / row.scale + ERASED_HEIGHT;
+    row.isTall =
+      history.isCompact(name) && pitch >= wrapOf(name) + headHeight(name) + row.height / row.scale + ERASED_HEIGHT;
     const h = Math.min(pitch - (air > 0 ? 5 : 2), Math.max(80 * row.scale, leastOf(name) + 8));
     row.band = { y: y + (pitch - h) / 2, h };
-    const nodeY = isStacked && row.height ? y + (pitch - leastOf(name) + NODE_HEIGHT) / 2 : y + pitch / 2;
-    const drop = headHeight(name) === LABEL_HEIGHT ? 7 : 0;
-    row.top = isStacked ? nodeY + NODE_HEIGHT / 2 : nodeY - row.height / 2 + drop;
+    const head = NODE_HEIGHT + wrapOf(name);
+    const nodeY = isStacked && row.height ? y + (pitch - leastOf(name) + head) / 2 : y + pitch / 2;
+    const drop = headHeight(name) === LABEL_HEIGHT ? 7 + wrapOf(name) / 2 : 0;
+    row.top = isStacked ? nodeY + head / 2 : nodeY - row.height / 2 + drop;
     layout[isClient ? "clients" : "places"].set(name, [front.includes(name) ? frontX : columnX, nodeY]);
     if (startsTable) layout.headerY = row.band.y - 5;
     if (startsTable) reserve(figuresX - 4, row.band.y - header + 2, row.band.y);
     if (!isClient || row.height) layout.rows.set(name, row);
     if (!isClient || row.height) reserve(labelX, y, y + pitch);
-    if (isStacked && row.height) reserve(figuresX, row.top - 2, row.top + leastOf(name) - headHeight(name));
+    if (isStacked && row.height) reserve(figuresX, row.top - 4, row.top + leastOf(name) - head - 4);
     y += pitch;
+    if (closers.includes(name)) {
+      layout.boxes.at(-1).height = y + 2 - layout.boxes.at(-1).y;
+      y += GROUP.end;
+    }
     if (name !== lastVoter) continue;
     layout.verdictY = y + VERDICT_HEIGHT / 2 - 2;
     y += VERDICT_HEIGHT;

@@ -60,9 +60,13 @@ export function shortenAll(labels, length) {
 }
 
 // The names to write inside nodes. A long name becomes its initials and number, such as `L2` for `lieutenant2`.
+// Words with the same initial keep two letters.
 export function shortNames(names, length) {
   const initials = (name) => (name.match(/\p{L}+|[0-9]+/gu) ?? []).map((p) => (/^[0-9]/.test(p) ? p : [...p][0]));
-  const texts = names.map((name) => (name.length <= length ? name : initials(name).join("").toUpperCase()));
-  const works = new Set(texts).size === names.length && texts.every((text) => text && text.length <= length);
-  return works ? new Map(names.map((name, i) => [name, texts[i]])) : shortenAll(names, length);
+  const start = (name) => (/^\p{L}+$/u.test(name) ? [...name][0].toUpperCase() + ([...name][1] ?? "") : "");
+  const works = (texts) => new Set(texts).size === names.length && texts.every((text) => text && text.length <= length);
+  const texts = [(name) => initials(name).join("").toUpperCase(), start]
+    .map((shorten) => names.map((name) => (name.length <= length ? name : shorten(name))))
+    .find(works);
+  return texts ? new Map(names.map((name, i) => [name, texts[i]])) : shortenAll(names, length);
 }

@@ -5,6 +5,7 @@ export const SLIM = 500; // px; a narrower view is laid out for a phone
 export const CLIENT_RADIUS = 15;
 export const MIN_NAMED_RADIUS = 13; // px; the name doesn't fit inside a node with a smaller radius
 export const LABELED_NODES_MAX = 9; // with more nodes than this, there is no room for labels
+export const LINE_HEIGHT = 15; // px for a line of a node's label
 export const CLIENT_CHARS = 8; // characters in a client's box, which grows with the name
 
 export const FIGURE_HEIGHT = 44; // px for a figure with a caption

@@ -69,6 +69,7 @@ export class Stage {
     this.element = html("div", { class: "cl-stage", tabindex: "-1" }, this.sheet);
     this.pointerInput.listen(this.element, this.sheet);
     this.margin = 0; // px below the picture, for the tags of a caption that fit nowhere else
+    this.extraLines = {}; // name -> the lines by which its row has grown for its label
     this.places = new Map(); // name -> current position
     this.targets = new Map(); // name -> position after the current move
     this.moves = new Map(); // name -> [from, to]
@@ -125,13 +126,15 @@ export class Stage {
       this.corner.take(model.past, this.figureHistory.peers.length > 0);
       this.choose(this.corner.chosen);
       this.margin = 0;
+      this.wrappedAt = null;
     }
+    if (width !== this.wrappedAt) [this.wrappedAt, this.extraLines] = [width, Object.create(null)];
     this.figureHistory.hasLeader ||= model.leaders().some(({ name }) => this.figureHistory.peers.includes(name));
     this.askForHeight(model, width);
     this.evidence.update(model);
     const height = this.element.clientHeight || STAGE_HEIGHT;
     this.front = this.layout?.route || !this.layout ? this.frontOf(model) : [];
-    const seen = `${this.front} ${model.version} ${width} ${height} ${this.margin} ${this.selected} ${this.corner.width} ${this.figureHistory.outline} ${this.view.damage.counted}`;
+    const seen = `${this.front} ${model.version} ${width} ${height} ${this.growth} ${this.selected} ${this.corner.width} ${this.figureHistory.outline} ${this.view.damage.counted}`;
     const changed = seen !== this.seen;
     this.seen = seen;
     if (changed) this.arrange(model, width, height, reducedMotion);
@@ -139,6 +142,11 @@ export class Stage {
     this.updateArrows();
     this.nodes.update(this, this.busyRoutes());
     this.links.leaveGaps();
+  }
+
+  // Changes whenever tags or labels have asked for more room.
+  get growth() {
+    return JSON.stringify([this.margin, this.extraLines]);
   }
 
   // The counts that get a badge. One that its node shows as a figure needs none, unless a caption is about it alone.
@@ -182,7 +190,7 @@ export class Stage {
 
   // In a cell or on a page, the stage grows until its figures fit at full size. A panel sets the height itself.
   askForHeight({ servers, clients }, width) {
-    const key = `${width} ${servers} ${clients} ${this.corner.chosen} ${this.figureHistory.outline} ${this.margin}`;
+    const key = `${width} ${servers} ${clients} ${this.corner.chosen} ${this.figureHistory.outline} ${this.growth}`;
     if (key === this.heightKey) return;
     this.heightKey = key;
     const [best] = this.layoutsFor({ servers, clients, groups: [], front: [], isPlain: true }, width);
@@ -199,7 +207,7 @@ export class Stage {
       servers,
       clients,
       groups,
-      this.margin,
+      this.growth,
       this.front,
       this.corner.chosen,
       this.view.isPlain,
@@ -250,6 +258,7 @@ export class Stage {
     const wantsRows = drawing.length ? isAutomatic : this.past.automatic && isCrowded && this.view.chapters;
     if (isFree && wantsRows && servers.length <= SERVERS_MAX && clients.length <= CLIENTS_MAX) {
       const sorted = { ...cluster, isPuzzle, servers: order.filter((name) => servers.includes(name)) };
+      Object.assign(sorted, { extraLines: this.extraLines, homes: new Map(Object.entries(this.past.homes ?? {})) });
       for (const isStacked of width < SLIM && least > width / 2 ? [true, false] : [false])
         layouts.push((size) => inRows(sorted, history, size, isStacked));
     }

@@ -1,5 +1,6 @@
 // Draws the messages that explain the moment on display, each as an arrow with a tag that says what it carries. They
-// stay after they have arrived. In a puzzle, the messages in flight get tags too, which the player can click.
+// stay after they have arrived. In a puzzle, a message in flight gets a tag that the player can click, but only if that
+// fits on its arrow. The puzzle's list has them all.
 //
 // A tag covers nothing. It lies on its arrow where no other arrow is as near, or else it names its sender and receiver and
 // takes the nearest free place. If there is none, the stage grows.
@@ -64,7 +65,8 @@ export class Tags {
       const forms = formsOf(group, !tags.some(({ messages }) => messages[0].says === group[0].m.says));
       const others = arrows.filter((other) => !group.includes(other));
       const isPlaced = add(group, cheapest(group.map((arrow) => this.onArrow(arrow, forms, taken, others))));
-      if (!isPlaced && (evidence.isCaptioned || !i)) left.push(...group.map((arrow) => ({ ...arrow, kind })));
+      if (!isPlaced && !group[0].m.isPending && (evidence.isCaptioned || !i))
+        left.push(...group.map((arrow) => ({ ...arrow, kind })));
     }
     for (const group of [...Map.groupBy(left, ({ kind }) => kind).values()].flatMap(byCommonEnd))
       add(group, this.anywhere(group, formsOf(group, false), taken, arrows));
@@ -97,8 +99,8 @@ export class Tags {
     const { font } = this.stage.layout;
     const verbWidth = verb ? textWidth(verb, `${size}px ${font}`) + (value ? 5 : 0) : 0;
     const chipWidth = value ? textWidth(value, `700 ${size + 2}px ${font}`) + 10 : 0;
-    const w = Math.max(4, verbWidth + chipWidth, ...[head, line].map((text) => textWidth(text, `12px ${font}`))) + 10;
-    const h = (verb || value ? 2 * size : 16) + (head ? LINE : 0) + (line ? LINE : 0);
+    const w = Math.max(verbWidth + chipWidth, ...[head, line].map((text) => textWidth(text, `12px ${font}`))) + 10;
+    const h = 2 * size + (head ? LINE : 0) + (line ? LINE : 0);
     return { ...form, size, verbWidth, chipWidth, w, h };
   }
 
@@ -142,7 +144,7 @@ export class Tags {
     const lines = arrows.flatMap(({ route }) => segmentsOf(route));
     const lowest = Math.max(height, ...taken.map(({ bottom }) => bottom));
     let found = null;
-    for (const [shorter, plain] of (group[0].m.isPending ? forms.slice(0, 1) : forms).entries()) {
+    for (const [shorter, plain] of forms.entries()) {
       const form = this.measure(
         { ...plain, head: [`${srcs} → ${dsts}`, plain.head].filter(Boolean).join(": ") },
         plain.size,
@@ -181,7 +183,6 @@ export class Tags {
         ...looksOf(m, style),
         class: m.isPending ? "cl-marker" : null,
         "data-seqs": messages.map(({ seq }) => seq).join(" "),
-        "data-bare": !verb && !value,
         transform: `translate(${left} ${top})`,
         "font-size": size,
         onclick: () => m.isPending && this.stage.view.game.openMessage(m.seq, [box.right, box.top]),
