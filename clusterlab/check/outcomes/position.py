@@ -3,6 +3,7 @@
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
+from weakref import WeakKeyDictionary
 
 from clusterlab.check.global_state import Envelope, GlobalState, NodeView
 from clusterlab.check.outcomes.declarations import checked_facts
@@ -11,9 +12,9 @@ from clusterlab.check.search.prepared import PreparedState
 from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.errors import ScenarioError, TraceError
 from clusterlab.core.faults import FAULT_CLASSES, DiskFault, Restart
-from clusterlab.core.node import Node, restart
+from clusterlab.core.node import Node, NodeId, restart
 from clusterlab.core.outcomes import Past
-from clusterlab.core.snapshot import ClusterSnapshot
+from clusterlab.core.snapshot import ClusterSnapshot, NodeCheckpoint
 from clusterlab.core.trace import Trace
 from clusterlab.replay.agreement import OUTPUTS, STEPS
 from clusterlab.replay.choices import clock_at
@@ -25,6 +26,10 @@ from clusterlab.sim.world import World
 Facts: TypeAlias = frozenset[Hashable]
 INTERLEAVED_MAX = 64
 """How many events of other nodes may separate two events of one step."""
+CHECKPOINT_DISTANCE = 1_000
+
+_Checkpoints: TypeAlias = dict[NodeId, NodeCheckpoint]
+_kept_checkpoints = WeakKeyDictionary[Trace, dict[int, _Checkpoints]]()
 
 
 @dataclass(frozen=True)
@@ -60,9 +65,13 @@ def position_in(
             "say what is in flight. Run the cluster again with record=True."
         )
     so_far = trace.prefix(_end_of_step(trace, count))
+    faults = [event.fault for event in so_far.select(frozenset(FAULT_CLASSES))]
+    has_faulty_disk = any(isinstance(fault, DiskFault) for fault in faults)
+    is_own = all(any(node is own for own in trace.nodes) for node in nodes)
     nodes = [as_recorded(node, trace) for node in nodes]
     try:
-        snapshot = snapshot_after(so_far, len(so_far), nodes, 0)
+        known = _checkpoints(trace, len(so_far), nodes) if is_own and not has_faulty_disk else {}
+        snapshot = snapshot_after(so_far, len(so_far), nodes, 0, known)
     except ScenarioError as error:
         raise ScenarioError(
             f"These nodes don't reproduce the run, so its future is unknown: {error} Use the "
@@ -75,7 +84,6 @@ def position_in(
     so_far.nodes = tuple(initial)
     servers = [node.id for node in snapshot.servers]
     so_far.take_nodes_from(so_far, servers, [node.id for node in snapshot.clients])
-    faults = [event.fault for event in so_far.select(frozenset(FAULT_CLASSES))]
     in_flight = [Envelope(m.src, m.dst, m.msg) for m in snapshot.in_flight]
     local_states = {node.id: _local_state(node, snapshot) for node in present}
     return Position(
@@ -84,8 +92,23 @@ def position_in(
         start=PreparedState(local_states, [*in_flight, *submitted], {}),
         facts=facts_in(so_far),
         past=Past(initial, any(isinstance(f, Restart) and f.disk != "keep" for f in faults)),
-        has_faulty_disk=any(isinstance(fault, DiskFault) for fault in faults),
+        has_faulty_disk=has_faulty_disk,
     )
+
+
+def _checkpoints(trace: Trace, count: int, nodes: Sequence[Node]) -> _Checkpoints:
+    """Return the nodes at a somewhat earlier moment, which questions about nearby moments share."""
+    kept = _kept_checkpoints.setdefault(trace, {})
+    nearest = max((end for end in [*kept] if end <= count), default=0)
+    if count - nearest > 2 * CHECKPOINT_DISTANCE:
+        end = _end_of_step(trace, count - CHECKPOINT_DISTANCE)
+        earlier = snapshot_after(trace, end, nodes, 0, kept.get(nearest))
+        kept[nearest := end] = {
+            node.id: NodeCheckpoint(end, node)
+            for node in (*earlier.servers, *earlier.clients)
+            if node.id not in earlier.dead | earlier.unstarted
+        }
+    return kept.get(nearest, {})
 
 
 def _end_of_step(trace: Trace, count: int) -> int:

@@ -9,8 +9,10 @@ out, several times over. A walk that succeeds is then shrunk.
 All limits count work instead of time, so a position gets the same answer on every machine.
 """
 
+from array import array
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from itertools import chain
 from random import Random
 from typing import Any, Literal, NamedTuple, override
 
@@ -34,6 +36,7 @@ CLOCK = BoundedClock(ticks=1, tick_ms=1)
 HANDLER_COST = 60
 CONDITION_COST = 10
 """The work of running a handler and of evaluating a condition, where a cached move counts as 1."""
+ITEMS_COMPARED_MAX = 12
 SPLIT_ROUNDS = 24
 WALKS_SHRUNK = 6
 """How many successful walks compete for the shortest future."""
@@ -88,6 +91,23 @@ class FutureSteps(StepTable):
         self.was_clock_read |= was_read
         self.work += HANDLER_COST * len(results)
         return iter(results)
+
+    @override
+    def key_of(self, local: LocalState) -> Hashable:
+        """Compare the items of a long field by identity, because a log's value is slow to hash.
+
+        The table keeps every state, so no identity is reused. At worst, equal states stay apart.
+        """
+        node, fields = local.node, {}
+        for name in node._durable + node._volatile:
+            value = vars(node)[name]
+            if type(value) in (tuple, list, dict) and len(value) > ITEMS_COMPARED_MAX:
+                items = chain(value, value.values()) if type(value) is dict else value
+                fields[name] = type(value).__name__, array("Q", map(id, items)).tobytes()
+        if fields:
+            node = object.__new__(type(node))
+            vars(node).update(vars(local.node), **fields)
+        return local._replace(node=node).key()
 
     @override
     def clock_after_step(self, local: LocalState) -> int:

@@ -157,7 +157,7 @@ class StepTable:
 
     def intern(self, i: int, local: LocalState) -> int:
         """Return the ID of a local state of node `i`. A new state is assigned a new ID."""
-        key = (local.key(), dict_orders(local.fields())) if self.keeps_dict_order else local.key()
+        key = self.key_of(local)
         cached = self._ids[i].get(key)
         if cached is None:
             cached = self._ids[i][key] = len(self.states[i])
@@ -167,6 +167,10 @@ class StepTable:
         elif not all(map(is_unchanged, local.fields(), self.states[i][cached].fields())):
             self.other_states[i].add(cached, local)
         return cached
+
+    def key_of(self, local: LocalState) -> Hashable:
+        """Return a key that only states with the same behavior share."""
+        return (local.key(), dict_orders(local.fields())) if self.keeps_dict_order else local.key()
 
     def intern_message(self, envelope: Envelope) -> int:
         """Return the ID of a message. A new message is assigned a new ID."""
