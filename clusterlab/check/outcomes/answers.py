@@ -21,9 +21,8 @@ from clusterlab.core.outcomes import Goal
 from clusterlab.core.roster import check_nodes, node_list
 from clusterlab.core.trace import Trace, as_trace, no_garbage_collection
 
-WORK = 240_000
-"""The work that the outcomes without an argument share. See `search.py` for the unit."""
-WORK_MIN = 80_000
+WORK, WORK_MIN = 220_000, 60_000
+"""The work for all outcomes, and the least for each. See `search.py` for the unit."""
 CROSS_CHECK_WORK = 8_000
 """The work spent on refuting an argument, in case somebody has edited a built-in protocol."""
 ASSUMPTIONS = (
@@ -173,15 +172,11 @@ def _submitted_to(run: object) -> list[Envelope]:
 def _prospects(
     position: Position, goals: Mapping[str, Goal], only: Collection[str] | None
 ) -> Iterator[Prospect]:
-    arguments = {
-        text: "" if position.has_faulty_disk else goal.argument(position.past)
-        for text, goal in goals.items()
-    }
-    work = max(WORK // max([*arguments.values()].count(""), 1), WORK_MIN)
     steps = FutureSteps(position)
     for text, goal in goals.items():
         if only is None or text in only:
-            yield _prospect(steps, text, goal, arguments[text], work)
+            argument = "" if position.has_faulty_disk else goal.argument(position.past)
+            yield _prospect(steps, text, goal, argument, max(WORK - steps.work, WORK_MIN))
 
 
 def _prospect(steps: FutureSteps, text: str, goal: Goal, argument: str, work: int) -> Prospect:

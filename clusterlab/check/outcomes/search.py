@@ -4,7 +4,7 @@ A breadth-first search finds the shortest future if that is only a few moves lon
 only search that can be complete. In it, a message stays in flight after its delivery, which covers
 every loss, reordering and duplication. An election among five servers is already too deep for it.
 So we also take random walks, in which the network is split, a timer fires and the messages play
-out, several times over. A walk that succeeds is then shrunk.
+out, several times over. They come in three styles. A walk that succeeds is then shrunk.
 
 All limits count work instead of time, so a position gets the same answer on every machine.
 """
@@ -12,7 +12,7 @@ All limits count work instead of time, so a position gets the same answer on eve
 from array import array
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from itertools import chain
+from itertools import chain, compress, cycle
 from random import Random
 from typing import Any, Literal, NamedTuple, override
 
@@ -37,6 +37,8 @@ HANDLER_COST = 60
 CONDITION_COST = 10
 """The work of running a handler and of evaluating a condition, where a cached move counts as 1."""
 ITEMS_COMPARED_MAX = 12
+MOVES_MAX = 40
+"""The most deliveries after one timeout."""
 SPLIT_ROUNDS = 24
 WALKS_SHRUNK = 6
 """How many successful walks compete for the shortest future."""
@@ -315,16 +317,38 @@ class FutureSearch:
     def _walks(self, work: int) -> list[Action] | None:
         found: list[list[Action]] = []
         limit = self.steps.work + work
+        turns, chaos = self._take_turns, self._cause_chaos
+        styles = cycle((turns, chaos, turns, self._stay_split, turns, chaos))
         while self.steps.work < limit and len(found) < WALKS_SHRUNK:
-            walk = self._split_walk() if self._random.random() < 0.2 else self._walk()
+            walk = Walk(self)
+            self.steps.work += CONDITION_COST
+            next(styles)(walk)
             if walk.has_arrived:
                 found.append(self._shrunk(walk.path))
                 limit = min(limit, self.steps.work + work // 8)
         return min(found, key=_awkwardness, default=None)
 
-    def _walk(self) -> Walk:
-        walk, random, count = Walk(self), self._random, len(self.steps.ids)
-        self.steps.work += CONDITION_COST
+    def _take_turns(self, walk: Walk) -> None:
+        """Let one node after another get its way, among the nodes that it can reach."""
+        random, count = self._random, len(self.steps.ids)
+        if random.random() < 0.8:
+            walk.in_flight = [m for m in walk.in_flight if self.steps.messages[m].src == WORLD]
+        for _ in range(random.choice((1, 1, 2, 3))):
+            driver = random.randrange(count)
+            sides = [i == driver or random.random() < 0.6 for i in range(count)]
+            if random.random() < 0.15:
+                walk.take(Action("kill", driver))
+            for reached in (sides, [True] * count)[: random.choice((1, 2))]:
+                for i in compress(range(count), reached):
+                    walk.take(Action("restart", i))
+                for _ in range(random.choice((1, 2, 4))):
+                    walk.in_flight = [m for m in walk.in_flight if self._can_cross(m, reached)]
+                    self._start_something(walk, driver)
+                    self._play_out(walk, reached, moves_max=MOVES_MAX)
+
+    def _cause_chaos(self, walk: Walk) -> None:
+        """Mix partitions, crashes and duplicates with exchanges that are cut short."""
+        random, count = self._random, len(self.steps.ids)
         crash_rate, duplicate_rate = random.choice(((0, 0), (0, 0), (0.4, 0), (0.1, 0.2)))
         sides: list[bool] = []
         for _ in range(random.choice((2, 4, 6, 10))):
@@ -341,34 +365,30 @@ class FutureSearch:
             delayed = len(walk.in_flight) if random.random() < 0.5 else 0
             if delayed or random.random() < 0.6:
                 delayed -= self._start_something(walk)
-            self._play_out(walk, sides, max(delayed, 0), duplicate_rate)
-            if walk.has_arrived:
-                break
-        return walk
+            moves_max = random.choice((2, 5, 9, MOVES_MAX, MOVES_MAX))
+            self._play_out(walk, sides, moves_max, max(delayed, 0), duplicate_rate)
 
-    def _split_walk(self) -> Walk:
+    def _stay_split(self, walk: Walk) -> None:
         """Split the cluster in half, and let each half go on by itself for a long time."""
-        walk, count = Walk(self), len(self.steps.ids)
-        self.steps.work += CONDITION_COST
+        count = len(self.steps.ids)
         sides = self._random.sample([i % 2 == 0 for i in range(count)], count)
         for i in range(count):
             walk.take(Action("restart", i))
         for _ in range(SPLIT_ROUNDS):
-            self._play_out(walk, sides, 0, 0)
+            self._play_out(walk, sides, moves_max=MOVES_MAX)
             walk.in_flight = [m for m in walk.in_flight if self._can_cross(m, sides)]
-            if not walk.has_arrived:
-                self._start_something(walk)
-        return walk
+            self._start_something(walk)
 
     def _can_cross(self, message: int, sides: Sequence[bool]) -> bool:
         src, dst, _ = self.steps.messages[message]
         return src == WORLD or sides[self.steps.index[src]] == sides[self.steps.index[dst]]
 
-    def _start_something(self, walk: Walk) -> bool:
+    def _start_something(self, walk: Walk, node: int | None = None) -> bool:
         """Fire a timer or submit an operation. Return whether it was an operation."""
         steps = self.steps
         operations = [steps.delivery(m) for m in walk.in_flight if steps.messages[m].src == WORLD]
-        if not (actions := [*operations, *self._timers(walk.state)]):
+        actions = [a for a in (*operations, *self._timers(walk.state)) if node in (None, a.node)]
+        if not actions:
             return False
         action = self._random.choice(actions)._replace(variant=self._random.randrange(60))
         if type(action.trigger) is int:
@@ -380,13 +400,18 @@ class FutureSearch:
         return False
 
     def _play_out(
-        self, walk: Walk, sides: Sequence[bool], delayed: int, duplicate_rate: float
+        self,
+        walk: Walk,
+        sides: Sequence[bool],
+        moves_max: int,
+        delayed: int = 0,
+        duplicate_rate: float = 0,
     ) -> None:
         """Deliver some messages within each side, except for the first `delayed` ones."""
         steps, random = self.steps, self._random
         is_ordered = random.random() < 0.5
         is_up = [steps.local(walk.state, i).up for i in range(len(sides))]
-        for _ in range(random.choice((2, 5, 9, 40, 40))):
+        for _ in range(moves_max):
             ready = [
                 message
                 for message in walk.in_flight[delayed:]
