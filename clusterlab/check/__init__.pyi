@@ -5,6 +5,8 @@ from .global_state import NodeView as NodeView
 from .model.bounds import Bounds as Bounds
 from .model.faults import Faults as Faults
 from .model.model import Model as Model
+from .outcomes import Outlook as Outlook
+from .outcomes import Prospect as Prospect
 from .properties import Ghost as Ghost
 from .properties import Property as Property
 from .properties import always as always

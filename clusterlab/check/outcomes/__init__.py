@@ -5,7 +5,7 @@ outcome occurs. `playback.py` confirms that future in the simulator. `answers.py
 with the protocol's arguments (`core/outcomes.py`).
 """
 
-from clusterlab.check.outcomes.answers import Outlook, Prospect, has_outcomes, what_can_happen
+from clusterlab.check.outcomes.answers import Outlook, Prospect, what_can_happen
 from clusterlab.check.outcomes.position import situation_of
 
-__all__ = ["Outlook", "Prospect", "has_outcomes", "situation_of", "what_can_happen"]
+__all__ = ["Outlook", "Prospect", "situation_of", "what_can_happen"]

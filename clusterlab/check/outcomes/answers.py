@@ -92,11 +92,6 @@ class Outlook(Mapping[str, Prospect]):
         return "\n".join([*map(str, self.values()), self.assumptions])
 
 
-def has_outcomes(trace: Trace) -> bool:
-    """Whether `what_can_happen` can be asked about a trace as it is."""
-    return trace.meta.get("record") is not False and any(map(declares_outcomes, trace.nodes))
-
-
 def what_can_happen(
     run: object,
     at: int | None = None,
@@ -114,7 +109,8 @@ def what_can_happen(
         run: A cluster, a game, a trace, or a result that has a trace.
         at: The `seq` of the last event that has happened. The default is the end of the trace.
         nodes: For a trace from a file, the servers and clients as they were created.
-        only: The texts of the outcomes to answer. The default is all of them.
+        only: The texts of the outcomes to answer. The default is all of them, which finds
+            more, because one outcome's future can lead on to another.
 
     Raises:
         ScenarioError: No node declares outcomes, or the nodes don't reproduce the run.
@@ -218,6 +214,8 @@ def _summary(trace: Trace, steps: int) -> str:
                 needs.append(f"{event.node} gets the request {event.data['msg'].operation!r}")
             case "kill":
                 needs.append(f"{event.node} crashes")
+            case "restart" if needs[-1:] == [f"{event.node} crashes"]:
+                needs[-1] = f"{event.node} restarts"
             case "restart" | "resume":
                 needs.append(f"{event.node} {event.kind}s")
             case "heal":

@@ -12,7 +12,8 @@ All limits count work instead of time, so a position gets the same answer on eve
 from array import array
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from itertools import chain, compress, cycle
+from functools import partial
+from itertools import chain, compress, cycle, filterfalse
 from random import Random
 from typing import Any, Literal, NamedTuple, override
 
@@ -72,6 +73,8 @@ class FutureSteps(StepTable):
         ids = tuple(self.intern(i, local) for i, local in enumerate(local_states))
         self.start = State(ids, position.facts)
         self.work = 0
+        self.found: list[list[Action]] = []
+        """The futures of earlier outcomes, from which a later one may be easier to reach."""
         self._elapsed_ms = 0
         self._facts: dict[tuple[int, int], Facts] = {}
         self._crashes: dict[tuple[int, int], int] = {}
@@ -183,6 +186,8 @@ class Walk:
         self.in_flight = [*search.messages]
         self.path: list[Action] = []
         self.has_arrived = False
+        self.delays_loopback = False
+        """Whether a node's messages to itself wait, so that it hears only from the others."""
 
     def take(self, action: Action) -> bool:
         """Take an action if it is possible, and return whether it was."""
@@ -262,6 +267,8 @@ class FutureSearch:
             path = self._walks(work * 6 // 10) or self._breadth_first(work * 7 // 20)
         if path is None and not self._frontier:
             self.is_complete = self._are_steps_exact()
+        if path:
+            self.steps.found.append(path)
         return path
 
     def _are_steps_exact(self) -> bool:
@@ -322,6 +329,9 @@ class FutureSearch:
         while self.steps.work < limit and len(found) < WALKS_SHRUNK:
             walk = Walk(self)
             self.steps.work += CONDITION_COST
+            if self.steps.found and self._random.random() < 0.4:
+                for action in self._random.choice(self.steps.found):
+                    walk.take_similar(action)
             next(styles)(walk)
             if walk.has_arrived:
                 found.append(self._shrunk(walk.path))
@@ -331,20 +341,34 @@ class FutureSearch:
     def _take_turns(self, walk: Walk) -> None:
         """Let one node after another get its way, among the nodes that it can reach."""
         random, count = self._random, len(self.steps.ids)
+        late: list[int] = []
+
+        def delay(is_on_time: Callable[[int], bool]) -> None:
+            late.extend(filterfalse(is_on_time, walk.in_flight))
+            walk.in_flight = [*filter(is_on_time, walk.in_flight)]
+
         if random.random() < 0.8:
-            walk.in_flight = [m for m in walk.in_flight if self.steps.messages[m].src == WORLD]
-        for _ in range(random.choice((1, 1, 2, 3))):
-            driver = random.randrange(count)
+            delay(lambda message: self.steps.messages[message].src == WORLD)
+        for _ in range(random.choice((0, 0, 1, 1, 2) if walk.path else (1, 1, 2, 3))):
+            able = [action.node for action in self._beginnings(walk)]
+            driver = random.choice(able if able and random.random() < 0.8 else range(count))
             sides = [i == driver or random.random() < 0.6 for i in range(count)]
+            walk.delays_loopback = random.random() < 0.25
             if random.random() < 0.15:
                 walk.take(Action("kill", driver))
             for reached in (sides, [True] * count)[: random.choice((1, 2))]:
                 for i in compress(range(count), reached):
                     walk.take(Action("restart", i))
                 for _ in range(random.choice((1, 2, 4))):
-                    walk.in_flight = [m for m in walk.in_flight if self._can_cross(m, reached)]
+                    delay(partial(self._can_cross, sides=reached))
                     self._start_something(walk, driver)
                     self._play_out(walk, reached, moves_max=MOVES_MAX)
+        if late and random.random() < 0.6:  # old messages reach nodes that may have restarted
+            for i in random.sample(range(count), random.randint(0, count)):
+                walk.take(Action("kill", i))
+                walk.take(Action("restart", i))
+            walk.in_flight = late
+            self._play_out(walk, [True] * count, moves_max=MOVES_MAX)
 
     def _cause_chaos(self, walk: Walk) -> None:
         """Mix partitions, crashes and duplicates with exchanges that are cut short."""
@@ -383,11 +407,13 @@ class FutureSearch:
         src, dst, _ = self.steps.messages[message]
         return src == WORLD or sides[self.steps.index[src]] == sides[self.steps.index[dst]]
 
+    def _beginnings(self, walk: Walk) -> list[Action]:
+        operations = (m for m in walk.in_flight if self.steps.messages[m].src == WORLD)
+        return [*map(self.steps.delivery, operations), *self._timers(walk.state)]
+
     def _start_something(self, walk: Walk, node: int | None = None) -> bool:
         """Fire a timer or submit an operation. Return whether it was an operation."""
-        steps = self.steps
-        operations = [steps.delivery(m) for m in walk.in_flight if steps.messages[m].src == WORLD]
-        actions = [a for a in (*operations, *self._timers(walk.state)) if node in (None, a.node)]
+        actions = [action for action in self._beginnings(walk) if node in (None, action.node)]
         if not actions:
             return False
         action = self._random.choice(actions)._replace(variant=self._random.randrange(60))
@@ -417,7 +443,7 @@ class FutureSearch:
                 for message in walk.in_flight[delayed:]
                 for src, dst, _ in [steps.messages[message]]
                 if src != WORLD and is_up[i := steps.index[dst]]
-                if sides[steps.index[src]] == sides[i]
+                if sides[steps.index[src]] == sides[i] and (src != dst or not walk.delays_loopback)
             ]
             steps.work += len(walk.in_flight) // 8
             if not ready or walk.has_arrived:
