@@ -12,9 +12,10 @@ True
 """
 
 from functools import partial
+from typing import TYPE_CHECKING
 
 from clusterlab.core.display.narration import Point
-from clusterlab.core.node import Message, Node, NodeId
+from clusterlab.core.node import Delay, Message, Node, NodeId
 from clusterlab.core.spec import Buy, Get, Put
 from clusterlab.course import paxos_causes, raft_causes
 from clusterlab.course.planted_bugs.raft_election import FreesItsVote
@@ -37,6 +38,9 @@ from clusterlab.protocols.raft.membership import ChangeMembers, Membership
 from clusterlab.replay.figures import label_of
 from clusterlab.sim import Simulation
 
+if TYPE_CHECKING:
+    from clusterlab.course.lab_14_paxos.adversary import AdversaryGame
+
 __all__ = [
     "choose_bob",
     "choose_two_values",
@@ -44,6 +48,7 @@ __all__ = [
     "erase_a_write",
     "erase_with_a_longer_log",
     "figure_8",
+    "flp_adversary",
     "grow_to_five",
     "half_accepted",
     "stale_candidate",
@@ -183,6 +188,23 @@ def duel(first: str = "red", second: str = "green") -> NetworkGame:
 
     goal = "Make a majority reject an Accept from p1, and also one from p2."
     return puzzle(_paxos(), setup, both_failed, goal, cause=paxos_causes.preempted)
+
+
+def flp_adversary(*, retry_ms: Delay = 10, round_trip_max_ms: float | None = None) -> AdversaryGame:
+    """Two proposers compete. Deliver every message, and keep both of their values possible.
+
+    Args:
+        retry_ms: How long a rejected proposer waits before it retries. A range makes it random.
+        round_trip_max_ms: The longest that a request and its reply may take. None means no bound.
+
+    >>> game = flp_adversary()
+    >>> game.autoplay(moves=20)
+    >>> game.reached
+    True
+    """
+    from clusterlab.course.lab_14_paxos import adversary  # noqa: PLC0415 - its search loads slowly
+
+    return adversary.AdversaryGame(retry_ms, round_trip_max_ms)
 
 
 # --- Raft ----------------------------------------------------------------------------------------

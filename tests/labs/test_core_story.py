@@ -311,13 +311,16 @@ def lab_14(lab):
     for move in moves:
         game.play(move)
     lab.says("and the same moves fail", not game.reached)
-    lab.run_through("puzzles.duel")
+    lab.run_through("flp_adversary()")
     accepted = [lab.game.state(name)["accepted"] for name in ("a1", "a2", "a3")]
     lab.says(
         "then retries with a higher ballot",
         accepted == [None] * 3,
         lab.game.state("p1")["round"] > 1,
     )
+    lab.run_through("flp_adversary(round_trip_max_ms")
+    chosen_ms = lab.game.trace.of("deliver")[-1].at_ms
+    lab.says("so one longer wait ends the duel", "is chosen" in lab.game.outcome, chosen_ms <= 100)
     lab.run_through("class ForgetfulProposer")
     proposals = {m for _, _, m in messages(lab.search, Accept)}
     lab.says(

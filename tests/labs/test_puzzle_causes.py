@@ -15,16 +15,17 @@ from clusterlab.views.feeds.lab_game_feed import position_message
 from tests.effort import THOROUGH
 from tests.labs.test_puzzles import PUZZLES, play, start
 
-CORE = [one for one in PUZZLES if one.id[:2] in ("09", "12", "14", "15", "16")]
+CORE = [one for one in PUZZLES if one.id[:2] in ("09", "12", "14", "15", "16") and one.values[3]]
 PLAYS = 200 if THOROUGH else 4
 
 
 def random_move(game, rng):
     moves = {Move("fire", timer.number): 2 for timer in game.timers}
+    faults = game.position()["actions"][1:]
     for number, src, *_ in game.messages:
         moves[Move("deliver", number)] = 12
         if src in game._sim.servers:
-            moves |= {Move("drop", number): 1, Move("duplicate", number): 1}
+            moves |= {Move(fault, number): 1 for fault in faults}
     for node in game._sim.servers if game.crashes else ():
         is_down = game._sim.health(node) == "dead"
         moves[Move("restart" if is_down else "kill", node)] = 50 if is_down else 2
@@ -82,6 +83,13 @@ def forgotten_promise(states, node, higher, value, ballot):
     return ballot < higher and (ballot, value) in votes(states[crash:], node)
 
 
+def overtaken(states, *ballots):
+    acceptors = ("a1", "a2", "a3")
+    voted = [ballot for node in acceptors for ballot, _ in votes(states, node)]
+    highest = max(states[-1][node]["promised"] for node in acceptors)
+    return all(voted.count(ballot) < 2 and int(ballot[:-3]) < highest.round for ballot in ballots)
+
+
 def old_term(states, voter, candidate, term):
     return any(
         has_ada(s[voter]) and s[voter]["log"][-1].term < s[candidate]["log"][-1].term == int(term)
@@ -121,9 +129,7 @@ CLAIMS = {
     r"because a2 and a3 reported no vote": lambda ss: any(
         s["p2"]["promises"] == {"a2": None, "a3": None} for s in ss
     ),
-    r": (\S+) overtook (\S+) and (\S+) overtook (\S+)\. ": lambda _, a, b, c, d: (
-        a > b and c > d and b[-1] != d[-1]
-    ),
+    r"ballots (\S+), (\S+) and (\S+) arrived, but a higher ballot overtook each": overtaken,
     r"(n.) leads term (\d+) .* of term (\d+), which (n.)": two_leaders,
     r"n2 voted for n3, although n3 lacked Ada's": lambda ss: any(
         has_ada(s["n2"]) and not has_ada(s["n3"]) for s in ballots_for(ss, "n2", "n3")

@@ -22,6 +22,8 @@ from tools.labs.reader import imports_in
 from tools.labs.solution_steps import IS_PUZZLE, clicks_of, is_winnable, solution_of
 
 MOVES_MAX = 12
+DUEL_MOVES_MAX = 20
+"""Lab 14's adversary repeats the same seven moves, which is the lesson."""
 
 
 def puzzles_of(lab):
@@ -72,7 +74,7 @@ def test_the_solution_reaches_the_goal_with_its_last_step(code, steps, question,
             shown = find_question(question).shown_by(game)
     assert game.reached == wins
     assert game.is_winnable or not wins
-    assert 0 < len(game.moves) <= MOVES_MAX
+    assert 0 < len(game.moves) <= (DUEL_MOVES_MAX if "flp_adversary" in code else MOVES_MAX)
     assert not question or shown == find_question(question).answer
     game.reset()
     assert not game.reached

@@ -4,7 +4,7 @@ from typing import Any
 
 from playwright.sync_api import Locator, expect
 
-from tools.labs.solution_steps import Click, clicks_of
+from tools.labs.solution_steps import AUTOPLAY, Click, clicks_of
 
 
 class GameControls:
@@ -19,6 +19,10 @@ class GameControls:
 
     def play(self, step: str) -> None:
         """Make the moves of one step of a solution, and wait for each answer."""
+        if step == AUTOPLAY:
+            self.root.locator("[data-do=autoplay]").click()
+            expect(self.root.locator("[data-do=autoplay]")).to_be_hidden(timeout=60_000)
+            return
         for click in clicks_of(step, self.position):
             moves = self.position()["moves"] + (-1 if click.action == "undo" else 1)
             self.click(click)

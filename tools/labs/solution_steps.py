@@ -9,6 +9,7 @@ A solution is a numbered list, each step of which starts in one of these ways:
 - Tell n2 and n3 “Number 1 is alice's x=red”. As n2, tell n3 “I vote for ...”.
 - Run “Drain n1”, which may be just the start of a command.
 - Click **Wait**. Click **Undo**.
+- Click **Autoplay**, which plays until the game is lost, and needs no list around it.
 """
 
 import re
@@ -18,7 +19,10 @@ from typing import Any, NamedTuple
 
 IS_PUZZLE = re.compile(r"(?m)^game = (\w*puzzles\.|be_the_)")
 """Matches the code of a cell that shows a puzzle."""
-MESSAGE = re.compile(r"(Deliver|Drop|Duplicate) (the newest )?`(\w+)\S*` from (.+?) to (.+?)[.,]")
+MESSAGE = re.compile(
+    r"(Deliver|Drop|Duplicate) (the newest )?`(\w+)\S*` from (.+?) to (.+?)(?:\.|,(?! \w+\d and ))"
+)
+AUTOPLAY = "Click **Autoplay**"
 TELL = re.compile(r"(?:As (.+?), t|T)ell (.+?) “(.+?)”")
 
 
@@ -42,7 +46,7 @@ def solution_of(cells: list[dict[str, Any]], index: int) -> list[str]:
         steps = after.partition("<summary>Solution")[2].partition("</details>")[0]
     else:
         steps = [text for i, text in texts if i < index][-1].rpartition("\n\n")[2]
-    return re.findall(r"(?m)^\d+\. (.*)", steps)
+    return [AUTOPLAY] if AUTOPLAY in steps else re.findall(r"(?m)^\d+\. (.*)", steps)
 
 
 def is_winnable(cell: dict[str, Any]) -> bool:
@@ -78,6 +82,9 @@ def clicks_of(step: str, position: Any) -> Iterator[Click]:
     elif found := re.match(r"Run “(.+?)”", step):
         (number,) = (v["number"] for v in _versions(position()) if v["says"].startswith(found[1]))
         yield Click("run", number)
+    elif step == AUTOPLAY:
+        while position()["can_autoplay"]:
+            yield Click("show")
     else:
         found = re.match(r"Click \*\*(Wait|Undo)\*\*", step)
         assert found, f"Can't read this step: {step}"

@@ -6,6 +6,7 @@ import { GameControls, moveGroup } from "./game_controls.js";
 
 const MESSAGE_ACTIONS = { deliver: "Deliver", drop: "Drop", duplicate: "Duplicate" };
 const SHOW_MS = 1500; // the pause between two moves of "Show me"
+const AUTOPLAY_MS = 600; // the same for "Autoplay", whose moves repeat
 
 const routeOf = ({ src, dst }) => `${src ?? "user"} → ${dst}`;
 
@@ -60,6 +61,23 @@ export class GamePanel extends GameControls {
     if (this.isShowing && !reached) this.nextShown = setTimeout(() => this.move("show"), SHOW_MS);
   }
 
+  // A game that can play by itself does so until it loses, or until the player stops it or makes a move.
+  showAutoplay() {
+    const isOffered = this.position.can_autoplay;
+    if (!this.autoplay) {
+      this.autoplay = button("autoplay", "Autoplay", "Start or stop autoplay", () => {
+        if (this.isShowing) this.isShowing = false;
+        else this.move("show");
+        this.showAutoplay();
+      });
+      this.undo.before(this.autoplay);
+    }
+    this.isShowing &&= isOffered;
+    this.autoplay.hidden = !isOffered;
+    putText(this.autoplay, this.isShowing ? "Stop" : "Autoplay");
+    clearTimeout(this.nextShown);
+  }
+
   // Show a new position.
   show(position) {
     const { messages, timers, own, crashes, requests = [] } = position;
@@ -70,6 +88,10 @@ export class GamePanel extends GameControls {
       : `Time is frozen. Click a message to ${actions} it, or fire a timer.`;
     this.showGoal(position, position.reached ? "" : help);
     if (own) this.showOwn(position);
+    if ("can_autoplay" in position) {
+      this.showAutoplay();
+      if (this.isShowing) this.nextShown = setTimeout(() => this.move("show"), AUTOPLAY_MS);
+    }
     this.keepingFocus(() => {
       this.list.replaceChildren(
         ...(requests.length ? moveGroup("Requests to submit", [this.requestRow(requests)]) : []),

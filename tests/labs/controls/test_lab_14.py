@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusterlab import what_can_happen
 from clusterlab.protocols.paxos import Accept, Promise, Proposer
 from tests.labs.controls.cells import Cells
 from tests.labs.test_core_story import messages
@@ -38,8 +39,24 @@ def test_one_vote_for_ada_binds_p2_only_because_it_adopts_the_reported_value(cus
     assert proposed_by_p2(lab.game) == {customer}
 
 
-def test_the_duel_goes_on_only_without_jitter():
+@pytest.mark.parametrize(
+    ("edits", "is_endless"),
+    [({}, False), ({"_ms=50": "_ms=None"}, True), ({"(10, 150)": "10"}, True)],
+    ids=["as-it-is", "no-bound", "short-fixed-wait"],
+)
+def test_the_adversary_loses_only_with_a_bound_and_a_wait_that_can_be_long(edits, is_endless):
     lab = Cells("14")
-    lab.cell("def duel")
-    assert lab.duel(0).caption.startswith("Still no decision")
-    assert lab.duel(20).caption.startswith("A value is chosen")
+    game = lab.cell("flp_adversary(round_trip_max_ms", edits)
+    game.autoplay(moves=30)
+    assert game.position()["failed"] != is_endless
+    assert ("forever" in game.position()["explanation"]) == is_endless
+
+
+def test_the_last_move_for_bob_settles_the_value_before_a_proposer_knows():
+    lab = Cells("14")
+    game = lab.cell("choose_bob(")
+    lab.play(*lab.solution("choose_bob("))
+    assert [*what_can_happen(game).possible] == ["Bob is chosen"]
+    assert game.state("p1")["chosen"] is game.state("p2")["chosen"] is None
+    game.undo()
+    assert [*what_can_happen(game).possible] == ["Ada is chosen", "Bob is chosen"]
