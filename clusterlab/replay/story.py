@@ -29,10 +29,11 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import Any, NamedTuple
 
 from clusterlab.core.display.sentences import sentence
-from clusterlab.core.display.words import join_with_and
+from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.faults import DiskFault, Kill, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Node, NodeId
@@ -126,7 +127,12 @@ def explain_run(
 def explain_steps(trace: Trace, start: int) -> tuple[Sentence, ...]:
     """Describe every step from event `start` on, with the messages in plain words."""
     explainer = _Explainer(trace, trace.nodes, quote_delivery, start)
-    return tuple(explainer.describe(sorted(explainer.steps)))
+    sentences = explainer.describe(sorted(explainer.steps))
+    ending = takewhile(lambda event: event.kind == "drop", reversed(trace.events[start:]))
+    if lost := [event for event in ending if event.kind == "drop" and event.data["why"] == "lost"]:
+        text = f"The network loses {pluralize(len(lost), 'message')}."
+        sentences.append(Sentence(lost[0].seq, lost[0].node or "", text))
+    return tuple(sentences)
 
 
 def quote_delivery(delivery: Delivery) -> str:

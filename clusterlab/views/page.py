@@ -281,7 +281,7 @@ def replay_page(
     """Return an HTML page that replays a trace, below a title and some paragraphs of text.
 
     Unless `source` is None, the page answers "Why?" about its chapters and its damage, and "What
-    can still happen?" at its last chapters.
+    can still happen?" at the last chapters that an author wrote.
     """
     state = State.of(trace)
     values = FieldHistory(trace)
@@ -298,7 +298,8 @@ def replay_page(
         if finding is not None:
             seqs = [*(seqs or (sentence.seq for sentence in finding.story.sentences)), finding.seq]
         data["why"] = Explanations(drawings, values).saved(seqs, source=source)
-        data["outlook"] = outlooks_of(drawings, layout, hidden).saved(seqs)
+        if finding is None and data["start"] == "chapter":
+            data["outlook"] = outlooks_of(drawings, layout, hidden).saved(seqs)
     title = title or (f"Violated: {finding.property}" if finding else describe_state(state))
     return page(hidden.message(data), title, fallback, paragraphs, appendix)
 

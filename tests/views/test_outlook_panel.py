@@ -7,6 +7,7 @@ import pytest
 
 from clusterlab import Acceptor, predict, show, what_can_happen
 from clusterlab.course import puzzles
+from clusterlab.course.lab_26_transactions.puzzles import block_bob
 from clusterlab.notebook import prediction
 from clusterlab.replay.drawings import Drawings
 from clusterlab.views.lab_game_view import GameView
@@ -155,6 +156,16 @@ def test_an_open_prediction_withholds_the_answer_about_its_run():
     assert "rows" in ask(game)
     predict("00/leader-dies")  # its run comes later
     assert "question" in ask(other)
+
+
+def test_the_captions_of_a_future_mention_its_crash_and_its_lost_messages():
+    game = block_bob()
+    (blocks,) = (outcome for outcome in what_can_happen(game) if "blocks" in outcome)
+    request = {"do": "outlook", "seq": len(game.trace) - 1, "outcome": blocks}
+    *_, crash, end = Kernel(GameView(game)).ask(request)["future"]["chapters"]
+    assert crash["text"] == "shop crashes."
+    assert end["text"].startswith("The network loses ")
+    assert end["text"].endswith(f"The result: {blocks}.")
 
 
 def test_a_flaw_that_the_learner_is_to_find_gets_no_answer():

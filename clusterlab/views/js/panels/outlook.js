@@ -184,5 +184,5 @@ export class OutlookPanel {
   }
 }
 
-const NOT_SAVED = { error: "This page has answers only at its last few steps." };
+const NOT_SAVED = { error: "This page has no answer for this moment. Go to one of its last chapters." };
 const NO_KERNEL = { error: "The kernel has stopped, so it can't answer. Run the cell again." };
