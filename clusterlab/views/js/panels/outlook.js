@@ -5,6 +5,7 @@
 
 import { button, html, msText, pushButton, put, putText } from "../dom.js";
 import { showFuture } from "./future.js";
+import { nextStop } from "./transport.js";
 
 const TITLE = "What can still happen?";
 const SETTLE_MS = 120; // how long the cursor must rest before the panel asks about the new moment
@@ -47,12 +48,14 @@ export class OutlookPanel {
 
   open() {
     const { view } = this;
-    const { why, clock, timeline } = view;
+    const { why, clock, cursor } = view;
+    // "Why?" holds the view just before the present. Catch up, unless that would skip a step.
+    const catchesUp = why.isOpen && why.wasAtPresent && nextStop(view, "step", cursor.seq, 1) === undefined;
     view.resumesOnReturn = why.wasAtPresent = false;
     why.close();
     if (!view.controlsClock) clock.hold();
     else if (clock.following && !view.isPaused) view.holdClock(true);
-    else if (timeline.count >= timeline.countAt(clock.newest)) view.toPresent();
+    else if (catchesUp) view.toPresent();
     this.isOpen = true;
     this.shown = this.compared = null;
     this.body.replaceChildren();
@@ -179,7 +182,7 @@ export class OutlookPanel {
       html("b", {}, html("span", { "aria-hidden": "true", text: `${sign} ` }), word),
       html("strong", { text: outcome }),
       steps ? show : null,
-      html("p", {}, reason, change ? html("i", { text: ` (${change})` }) : null),
+      html("p", {}, verdict === "happened" ? "" : reason, change ? html("i", { text: ` (${change})` }) : null),
     );
   }
 }
