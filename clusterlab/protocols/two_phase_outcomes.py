@@ -62,19 +62,23 @@ class _Transaction:
         return self._trip in participant.kept or self._trip in participant.booked
 
     def commits(self, state: ClusterState) -> bool:
+        """Whether every participant has booked the trip."""
         return all(self._trip in node.booked for node in self._participants(state))
 
     def aborts(self, state: ClusterState) -> bool:
+        """Whether the coordinator won't commit, and no participant holds a place."""
         coordinator = next(node for node in state.nodes if node.id == self._coordinator.id)
         is_forgotten = self._trip not in coordinator.voted and not self._is_submitted
         may_commit = coordinator.decided.get(self._trip, not is_forgotten)
         return not may_commit and not any(map(self._holds_a_place, self._participants(state)))
 
     def blocks(self, state: ClusterState) -> bool:
+        """Whether a participant is in doubt while the coordinator is down."""
         is_in_doubt = any(self._trip in node.kept for node in self._participants(state))
         return is_in_doubt and self._coordinator.id not in state.up
 
     def is_torn(self, state: ClusterState) -> bool:
+        """Whether one participant has booked the trip, and another has released its place."""
         participants = self._participants(state)
         is_booked = any(self._trip in node.booked for node in participants)
         return is_booked and not all(map(self._holds_a_place, participants))
@@ -92,6 +96,7 @@ class _Transaction:
         return self._trip in participant.kept or (is_asked and has_room and is_new)
 
     def why_no_commit(self) -> str:
+        """Say why the trip can't commit, or return nothing."""
         coordinator = self._coordinator
         if (decision := coordinator.decided.get(self._trip)) is not None:
             return "" if decision else f"The decision to abort is on {coordinator.id}'s disk."
@@ -111,11 +116,13 @@ class _Transaction:
         return ""
 
     def why_no_abort(self) -> str:
+        """Say why the trip can't abort, or return nothing."""
         if self._coordinator.decided.get(self._trip):
             return f"The decision to commit is on {self._coordinator.id}'s disk, and never changes."
         return ""
 
     def why_no_block(self) -> str:
+        """Say why the trip can't block, or return nothing."""
         if any(map(self._may_prepare, self._participants(self._now))):
             return ""
         return "No participant is in doubt, and none can vote yes any more."
