@@ -180,9 +180,8 @@ def _prospect(steps: FutureSteps, text: str, goal: Goal, argument: str, work: in
     answer = partial(Prospect, text, start=len(position.trace))
     requests = [Envelope(WORLD, node, Invoke(operation)) for node, operation in goal.requests]
     search = FutureSearch(steps, condition, requests)
-    if search.is_goal(steps.start):
-        path = []
-    elif (path := search.run(CROSS_CHECK_WORK if argument else work)) is None:
+    path = [] if search.is_goal(steps.start) else search.run(CROSS_CHECK_WORK if argument else work)
+    if path is None:
         if argument:
             return answer("impossible", argument)
         if search.is_complete:
