@@ -11,8 +11,8 @@ def outcomes(now: ClusterState, coordinator: Any, classes: Collection[type]) -> 
     """Return the outcomes of the oldest open transaction, or else of the latest one."""
     in_doubt = sorted(trip for node in now.having("kept") for trip in node.kept)
     requested = [m.operation for _, _, m in now.messages if hasattr(m, "operation")]
-    submitted = [operation.trip for operation in requested if hasattr(operation, "trip")]
-    sent = [m.trip for _, _, m in now.messages if hasattr(m, "trip")]
+    submitted = sorted(operation.trip for operation in requested if hasattr(operation, "trip"))
+    sent = sorted(m.trip for _, _, m in now.messages if hasattr(m, "trip"))
     trips = [*in_doubt, *coordinator.voted, *submitted, *sent, *reversed(coordinator.decided)]
     if not trips or len(now.having("kept", "booked")) < len(coordinator.participants):
         return {}

@@ -6,6 +6,7 @@ from clusterlab import (
     Acceptor,
     Buy,
     Cluster,
+    Message,
     Network,
     Node,
     Paxos,
@@ -331,6 +332,44 @@ def test_a_complete_search_tries_every_choice():
     cluster = simulate([Coin("coin")])
     assert verdicts(cluster) == ["possible", "possible", "impossible"]
     assert "complete search" in what_can_happen(cluster)["edge"].reason
+
+
+class Pay(Message):
+    pass
+
+
+class Bank(Node):
+    charges: int = durable(0)
+    has_paid: bool = durable(False)
+
+    def on_start(self):
+        if not self.has_paid:
+            self.has_paid = True
+            self.send(self.id, Pay())
+
+    def on_pay(self, src, m):
+        self.charges = min(3, self.charges + 1)
+
+    def possible_outcomes(self, now):
+        return {"Charged three times": lambda later: self.is_overcharged(later[self.id])}
+
+    def is_overcharged(self, bank):
+        return bank.charges == 3
+
+
+def test_an_outcome_stays_possible_at_every_event_of_its_own_future():
+    (prospect,) = what_can_happen(Cluster([Bank("bank")], engine="sim")).values()
+    moments = range(prospect.start - 1, len(prospect.trace))
+    assert {verdict for at in moments for verdict in verdicts(prospect.trace, at)} == {"possible"}
+
+
+def test_a_condition_that_reads_the_state_of_self_is_refused():
+    class Careless(Bank):
+        def is_overcharged(self, bank):
+            return self.charges == 3
+
+    with pytest.raises(ScenarioError, match=r"write later\[self.id\].charges"):
+        what_can_happen(Cluster([Careless("bank")], engine="sim"))
 
 
 def test_a_search_that_depends_on_the_clock_is_never_complete():

@@ -26,8 +26,8 @@ WORK, WORK_MIN = 220_000, 60_000
 CROSS_CHECK_WORK = 8_000
 """The work spent on refuting an argument, in case somebody has edited a built-in protocol."""
 ASSUMPTIONS = (
-    "Messages may be delayed, reordered, duplicated or lost, timers may fire at any time, "
-    "partitions may heal, and nodes may crash and restart. No disk fails from now on."
+    "A message in flight may be delayed, reordered, duplicated or lost, timers may fire at any "
+    "time, partitions may heal, and nodes may crash and restart. No disk fails from now on."
 )
 
 
@@ -201,7 +201,7 @@ def _prospect(steps: FutureSteps, text: str, goal: Goal, argument: str, work: in
 
 
 def _summary(trace: Trace, steps: int) -> str:
-    """Say how long a future is, and what it needs besides the delivery of messages."""
+    """Say how long a future is, and what happens in it besides the delivery of messages."""
     if not steps:
         return "It has happened already."
     needs = []
@@ -225,5 +225,5 @@ def _summary(trace: Trace, steps: int) -> str:
                 needs.append("a message is duplicated")
     length = pluralize(steps, "step")
     if not needs:
-        return f"It can happen in {length}, with no timeout or crash."
-    return f"It can happen in {length}, if {join_with_and(dict.fromkeys(needs))}."
+        return f"One way takes {length}, with no timeout or crash."
+    return f"One way takes {length}, in which {join_with_and(dict.fromkeys(needs))}."

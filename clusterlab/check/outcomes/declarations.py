@@ -1,6 +1,7 @@
 """Calls the code with which a class declares its outcomes, and reports mistakes in it."""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
+from inspect import getattr_static
 from typing import Any
 
 from clusterlab.check.global_state import GlobalState
@@ -29,9 +30,41 @@ def goals_of(nodes: Iterable[Node], now: GlobalState) -> dict[str, Goal]:
                 f"{name} returned {repr(declared)[:80]}, but it must return a function for each "
                 f"outcome's text, as in {EXAMPLE}."
             )
+        are_goals = all(isinstance(condition, Goal) for condition in declared.values())
+        guarded = declared if are_goals else _without_present_state(node, now)
         for text, condition in declared.items():
-            goals.setdefault(text, condition if isinstance(condition, Goal) else Goal(condition))
+            goals.setdefault(
+                text, condition if isinstance(condition, Goal) else Goal(guarded[text])
+            )
     return goals
+
+
+class _PresentStateError(Exception):
+    """A condition has read the declaring node's state, which no future changes."""
+
+
+class _Settings:
+    """The `self` that a condition has captured. It has a node's settings and methods."""
+
+    _node_class: type[Node]
+
+    def __getattr__(self, name: str) -> Any:
+        cls = self._node_class
+        if name in cls._durable + cls._volatile:
+            raise _PresentStateError(name)
+        member = getattr_static(cls, name)
+        return member.__get__(self, cls) if hasattr(member, "__get__") else member
+
+
+def _without_present_state(node: Node, now: GlobalState) -> Mapping[str, Any]:
+    """Declare the outcomes on a copy of the node, which then refuses to show its state."""
+    copy = node.copy()
+    declared = copy.possible_outcomes(now)
+    for name in node._durable + node._volatile:
+        del vars(copy)[name]
+    vars(copy)["_node_class"] = type(node)
+    object.__setattr__(copy, "__class__", _Settings)
+    return declared
 
 
 def holds(text: str, goal: Goal, state: GlobalState) -> bool:
@@ -66,6 +99,11 @@ def checked_facts(node: Node) -> frozenset[Hashable]:
 def _call(name: str, function: Callable[..., Any], *arguments: Any) -> Any:
     try:
         return function(*arguments)
+    except _PresentStateError as error:
+        raise ScenarioError(
+            f"{name} reads self.{error}, but `self` stays as it is now. For its value in a future, "
+            f"write later[self.id].{error}. For the present value, write now[self.id].{error}."
+        ) from None
     except Exception as error:
         hint = "Fix that code."
         if isinstance(error, AttributeError) and isinstance(error.obj, Node):

@@ -10,7 +10,7 @@ All limits count work instead of time, so a position gets the same answer on eve
 """
 
 from array import array
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from itertools import chain, compress, cycle, filterfalse
@@ -167,7 +167,7 @@ class FutureSteps(StepTable):
     def moves(self, path: Sequence[Action]) -> list[tuple[Move, int]]:
         """Return the moves of a path, each with the time on its node's clock."""
         state, moves = self.start, []
-        for action in path:
+        for action in self._with_duplicates(path):
             outcome = self.options(state, action)[action.variant]
             state = self.after(state, action.node, outcome)
             move = outcome.move._replace(is_duplicate=action.is_duplicate)
@@ -175,6 +175,25 @@ class FutureSteps(StepTable):
                 move = move._replace(kind="restart", disk="keep")
             moves.append((move, self.local(state, action.node).clock))
         return moves
+
+    def _with_duplicates(self, path: Sequence[Action]) -> list[Action]:
+        """Duplicate a message while it is still in flight, if the path delivers it again."""
+        state, actions = self.start, [*path]
+        in_flight = Counter(map(self.intern_message, self.position.start.messages))
+        last_delivery: dict[int, int] = {}
+        for at, action in enumerate(path):
+            if type(message := action.trigger) is int:
+                actions[at] = action._replace(is_duplicate=False)
+                if in_flight[message]:
+                    in_flight[message] -= 1
+                elif self.messages[message].src != WORLD:
+                    earlier = last_delivery[message]
+                    actions[earlier] = actions[earlier]._replace(is_duplicate=True)
+                last_delivery[message] = at
+            outcome = self.options(state, action)[action.variant]
+            in_flight.update(sent for _, sent in outcome.sends)
+            state = self.after(state, action.node, outcome)
+        return actions
 
 
 class Walk:

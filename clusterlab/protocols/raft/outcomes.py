@@ -105,8 +105,8 @@ def _why_safe(now: ClusterState, place: Place, published: type, past: Past) -> s
     reason = (
         "Every server has it, so every future leader will."
         if len(holders) == len(servers)
-        else f"It is on {join_with_and(holders)}, and no server without it can win an election, "
-        "now or later."
+        else f"It is on {join_with_and(holders)}. They refuse to vote for a log that is behind "
+        "theirs, and every log without it is behind too many of them to win, now or later."
     )
     return reason if place.is_applied(servers) else f"{reason} No server knows that yet."
 
