@@ -12,7 +12,6 @@ True
 """
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from clusterlab.core.display.narration import Point
 from clusterlab.core.node import Delay, Message, Node, NodeId
@@ -37,9 +36,6 @@ from clusterlab.protocols.raft.flow_control import OVERDUE_HEARTBEATS
 from clusterlab.protocols.raft.membership import ChangeMembers, Membership
 from clusterlab.replay.figures import label_of
 from clusterlab.sim import Simulation
-
-if TYPE_CHECKING:
-    from clusterlab.course.lab_14_paxos.adversary import AdversaryGame
 
 __all__ = [
     "choose_bob",
@@ -190,12 +186,15 @@ def duel(first: str = "red", second: str = "green") -> NetworkGame:
     return puzzle(_paxos(), setup, both_failed, goal, cause=paxos_causes.preempted)
 
 
-def flp_adversary(*, retry_ms: Delay = 10, round_trip_max_ms: float | None = None) -> AdversaryGame:
+def flp_adversary(*, retry_ms: Delay = 10, round_trip_max_ms: float | None = None) -> NetworkGame:
     """Two proposers compete. Deliver every message, and keep both of their values possible.
 
     Args:
         retry_ms: How long a rejected proposer waits before it retries. A range makes it random.
         round_trip_max_ms: The longest that a request and its reply may take. None means no bound.
+
+    Returns:
+        A game whose `autoplay` method lets the kit take over as the adversary.
 
     >>> game = flp_adversary()
     >>> game.autoplay(moves=20)
