@@ -2,8 +2,8 @@
 
 A log is any durable tuple or list whose entries contain the clients' write operations, whatever
 the field and its entries are called. A write is lost when its last copy is discarded from the end
-of a log, or is lost with a disk. A copy on a crashed server stops counting once the newest leader
-has put something else in its place, because the server will discard it when it returns.
+of a log, or is lost with a disk or its cache. A copy on a crashed server stops counting once the
+newest leader has put something else in its place, because the server will discard it on its return.
 
 A write can also leave a log harmlessly, by moving into a snapshot. The detector can't look inside a
 snapshot, so it stops tracking a write that was compacted away, and it stops tracking all earlier
@@ -21,7 +21,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any, NamedTuple
 
-from clusterlab.core.faults import Restart
+from clusterlab.core.faults import DiskLies, Restart
 from clusterlab.core.history import Operation
 from clusterlab.core.node import Message, NodeId
 from clusterlab.core.roles import LEADER_ROLES
@@ -103,6 +103,8 @@ class Logs:
         """The highest epoch in which a server has led, and that server."""
         self._last_splices: dict[NodeId | None, tuple[int | None, str, int]] = {}
         """Each server's latest change to a log: its step, the field and the first position."""
+        self._flushed: dict[NodeId | None, dict[str, list[Any]]] = {}
+        """For each disk that ignores fsync, the logs that would survive a crash."""
         self._are_saves_reliable = True
         self._has_origins = False
         self._has_other_operations = False
@@ -134,16 +136,38 @@ class Logs:
             return self._check(self._follow_role(event))
         if event.kind in ("kill", "error"):
             self._crashed.add(event.node)
-            return None
+            return self._check(self._lose_cache(event.node))
         if event.kind == "restart":
             self._crashed.discard(event.node)
             if fault_of(event, Restart).disk == "keep":
-                return None
+                return self._check(self._lose_cache(event.node))
+            self._flushed.pop(event.node, None)
             logs = [self._logs.pop(key) for key in list(self._logs) if key[0] == event.node]
             return self._check([write for log in logs for write in _truncate(log, 0)])
-        if event.kind != "note" or event.data["name"] == "trace is full":
+        if event.kind == "note":
+            self._are_saves_reliable = event.data["name"] != "trace is full"
+        elif event.node not in self.servers:  # a client may now reuse a request's identifier
             self._are_saves_reliable = False
-        return None
+        elif event.kind == "disk_lies" and fault_of(event, DiskLies).lies:
+            own = {name: [*log.entries] for name, log in self._logs_of(event.node)}
+            self._flushed.setdefault(event.node, own)
+        elif event.kind == "disk_lies":
+            self._flushed.pop(event.node, None)
+        return None  # a corrupted copy counts until its server discards it
+
+    def _logs_of(self, node: NodeId | None) -> list[tuple[str, _Log]]:
+        return [(name, log) for (owner, name), log in self._logs.items() if owner == node]
+
+    def _lose_cache(self, node: NodeId | None) -> list[_Write]:
+        """Undo the saves that a disk never flushed. Return the writes whose copies changed."""
+        if (flushed := self._flushed.pop(node, None)) is None:
+            return []
+        changed: list[_Write] = []
+        for name, log in self._logs_of(node):
+            entries = flushed.get(name, [])
+            keep = common_prefix_length(log.entries, entries)
+            changed += _truncate(log, keep) + self._splice(log, Splice(keep, tuple(entries[keep:])))
+        return changed
 
     def _follow_role(self, event: StateEvent) -> list[_Write]:
         """Keep track of the newest leader, and return the writes that gained or lost a copy."""

@@ -396,6 +396,8 @@ class Drawings:
             : CELLS_MAX + len(pinned)
         ]
         history = {"lost": lost, "older": older(pinned), "pin": [event.seq, index]}
+        if erased := _erased_by_crashes(lost, old, event):
+            history["erased"] = erased
         self._commits.add_log(source, log, old)
         return history | self._commits.marks_of(log | history)
 
@@ -470,6 +472,13 @@ def _lost_entries(old: FigureJson, new: FigureJson) -> list[list[Any]]:
         for index, cell in sorted(lost.items())
         if index > new["start"] and cell != (cells.get(index) or [])[:2]
     ]
+
+
+def _erased_by_crashes(lost: list[list[Any]], old: FigureJson | None, event: AnyEvent) -> list[int]:
+    """Return the indexes of the lost entries that a crash took, rather than the node itself."""
+    before, erased = (old["lost"], old.get("erased", ())) if old else ((), ())
+    is_crash = event.kind in ("kill", "error", "restart")
+    return [entry[0] for entry in lost if (entry[0] in erased if entry in before else is_crash)]
 
 
 def _lost_items(old: FigureJson, new: FigureJson) -> list[FigureJson]:

@@ -459,6 +459,7 @@ OPTIONAL_FIELDS = {
     "peers": [(str, _INT, _INT)],
     "older": [(int, _CELL)],
     "pin": (int, _INT),
+    "erased": [int],
     "unheard": [int],
     "refused": [int],
     "retries": [(int, int)],

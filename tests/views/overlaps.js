@@ -176,6 +176,35 @@
     }
   }
 
+  // The tags and the marks of faulty links that seem to belong to an arrow between other nodes.
+  window.misplaced = ({ stage } = document.getElementById("clusterlab").clusterView) => {
+    const { sheet, evidence } = stage;
+    const messageOf = ({ dataset }) => evidence.messages.find(({ seq }) => seq === Number(dataset.seq));
+    const gapTo = (path, { left, top, right, bottom }) => {
+      const points = Array.from({ length: 201 }, (_, i) => path.getPointAtLength((i * path.getTotalLength()) / 200));
+      const gapOf = ({ x, y }) => Math.hypot(Math.max(0, left - x, x - right), Math.max(0, top - y, y - bottom));
+      return Math.min(...points.map(gapOf));
+    };
+    const arrows = [...sheet.querySelectorAll(".cl-messagearrows > *")].filter(messageOf);
+    const rivalsOf = ({ src, dst, says }) =>
+      arrows
+        .filter((arrow) => [messageOf(arrow).src, messageOf(arrow).dst].some((end) => end !== src && end !== dst))
+        .filter((arrow) => messageOf(arrow).says !== says)
+        .map((arrow) => arrow.querySelector("path"));
+    const tags = [...sheet.querySelectorAll(".cl-messagetags > *")].filter(
+      (tag) => messageOf(tag) && !tag.textContent.includes("→"),
+    );
+    const marks = [...sheet.querySelectorAll(".cl-linksign, .cl-linkwords")];
+    return [
+      ...tags.filter((tag) => rivalsOf(messageOf(tag)).some((path) => !gapTo(path, boxIn(sheet, tag)))),
+      ...marks.filter((mark) => {
+        const [link, box] = [mark.parentNode, boxIn(sheet, mark)];
+        const own = gapTo(link.querySelector(".cl-linkline"), box);
+        return rivalsOf({ ...link.dataset, says: null }).some((path) => gapTo(path, box) <= own);
+      }),
+    ].map((element) => element.textContent || "a link's sign");
+  };
+
   // A caption's entry is in every log that has it, its value and remarks are shown, and the badges are its counts.
   function* problemsWithData({ stage, model, cursor }, { entry, value, labels = {}, counts }) {
     const drawn = [...stage.data.shapes.drawn].filter(([, { element }]) => isSeen(element));

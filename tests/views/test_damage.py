@@ -17,6 +17,7 @@ from clusterlab import (
     Trace,
     check_linearizability,
     lost_writes,
+    run_experiment,
 )
 from clusterlab.core.history import History
 from clusterlab.core.spec import Add, Dequeue, Enqueue, Read
@@ -258,11 +259,25 @@ def test_a_tuple_of_the_latest_writes_is_not_a_log() -> None:
     assert script.totals() == []
 
 
-def test_a_faulty_disk_makes_the_saves_unreliable() -> None:
-    script = three_writes()
-    script.add("s", "disk_lies", lies=True)
-    script.save(journal=Splice(1, ()))
-    assert script.totals() == []
+@pytest.mark.parametrize(("is_flushed", "lost"), [(False, ["precious"]), (True, [])])
+def test_a_crash_loses_the_writes_that_a_lying_disk_has_not_flushed(is_flushed, lost) -> None:
+    sim = Simulation(Raft.group(1))
+    sim.run_until_leader()
+    sim.add_client(Client("writer", servers=sim.servers))
+    sim.invoke("writer", Put("x", "old"))
+    sim.disk_lies("n1")
+    sim.invoke("writer", Put("x", "precious"))
+    sim.disk_lies("n1", lies=not is_flushed)
+    assert not damage_in(sim.trace)
+    sim.kill("n1")
+    assert [write.call.value for write in lost_writes(sim, certain=True)] == lost
+    assert ["had flushed" in mark.text for mark in damage_in(sim.trace)] == [True] * len(lost)
+
+
+def test_a_write_that_a_lying_disk_forgot_is_lost_once_the_cluster_goes_on() -> None:
+    trace = run_experiment("raft-lost-fsync", engine="sim", quiet=True).trace
+    lost = [(mark.amount, mark.labels) for mark in damage_in(trace) if mark.kind == "lost"]
+    assert lost == [(1, ("x=precious",))]
 
 
 @pytest.mark.parametrize(

@@ -102,6 +102,8 @@ def test_the_answer_follows_a_puzzle_a_replay_and_a_live_view(show_page):
     kernel.relay(screen)
     kernel.relay(screen)
     assert verdict(screen) == ("Impossible", "true")
+    screen.button("outlook-undo").click()
+    assert [command["do"] for command in screen.commands] == ["move"]
 
     for is_live in (False, True):
         kernel = Kernel(show(game.trace, chapters=()))
@@ -119,6 +121,7 @@ def test_the_answer_follows_a_puzzle_a_replay_and_a_live_view(show_page):
     screen.page.keyboard.press("ArrowRight")
     assert kernel.relay(screen) == ["step"]
     assert screen.page.locator(".cl-outlook").is_visible()
+    assert screen.button("outlook-undo").is_hidden()
     screen.page.keyboard.press("Escape")
     assert screen.page.locator(".cl-why").is_hidden()
 

@@ -21,6 +21,7 @@ from clusterlab import (
     run_experiment,
     show,
 )
+from clusterlab.course import puzzles
 from clusterlab.protocols.crdt.counters import Add, GrowOnlyCounter
 from clusterlab.protocols.load_balancing import Users, behind_balancer
 from clusterlab.protocols.membership import Swim
@@ -205,6 +206,42 @@ def test_a_partitioned_shop_shows_each_sides_seats_and_one_count(checker: SceneC
         for name in ("n1", "n2", "n5")
     )
     assert n1 == n2 != n5
+
+
+def test_a_tag_does_not_lie_on_an_arrow_that_says_something_else(checker: SceneChecker) -> None:
+    game = puzzles.two_leaders()
+    game.fire("n3")
+    game.deliver("n3", "n1")
+    game.deliver("n3", "n2")
+    game.fire("n2")
+    for src, dst in (("n2", "n1"), ("n1", "n2"), ("n1", "n3")):
+        game.deliver(src, dst)
+    view = GameView(game)
+    checker.open(view.hidden.message(view._recorded()), 900)
+    view.close()
+    checker.look()
+    assert checker.tab.locator(".cl-messagetags > *", has_text="I vote").count() == 2
+    assert checker.tab.evaluate("misplaced()") == []
+
+
+@pytest.mark.long
+def test_the_marks_of_a_blocked_link_keep_off_other_arrows(checker: SceneChecker) -> None:
+    trace = run_experiment("split-brain-stonith", engine="sim", quiet=True).trace
+    checker.open(show(trace, chapters=captions("09/stonith"))._recorded(), 900)
+    assert checker.look(chapter=3)[1] == []
+    assert checker.tab.locator(".cl-linksign, .cl-linkwords").count() == 3
+    assert checker.tab.evaluate("misplaced()") == []
+
+
+@pytest.mark.long
+def test_a_crash_and_a_lost_write_do_not_look_like_discarding(checker: SceneChecker) -> None:
+    trace = run_experiment("raft-lost-fsync", engine="sim", quiet=True).trace
+    checker.open(show(trace, chapters=captions("17/lost-fsync"))._recorded(), 900)
+    for chapter, words in ((2, "lost in a crash"), (4, "acknowledged write lost")):
+        assert checker.look(chapter=chapter)[1] == []
+        shown = checker.tab.locator(".cl-shape:not(.cl-leaving)").all_text_contents()
+        assert words in shown
+        assert "discarded" not in shown
 
 
 def test_a_label_that_is_cut_short_is_found(checker: SceneChecker, builder: Any) -> None:

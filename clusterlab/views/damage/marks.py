@@ -62,7 +62,10 @@ def lost_writes(
     if stranded_on:
         crashed = join_with_and(sorted(map(str, stranded_on)))
         return f"The cluster went on without {_name(writes)}, left behind on the crashed {crashed}."
+    unflushed = f"{event.node} crashed before its disk had flushed the last copy of"
     causes = {
+        "kill": unflushed,
+        "error": unflushed,
         "save": f"{event.node} discarded the last copy of",
         "restart": f"{event.node} lost its disk, with the last copy of",
         "return": "The servers had already discarded every copy of",

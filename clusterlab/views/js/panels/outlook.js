@@ -27,10 +27,13 @@ export class OutlookPanel {
     this.wanted = null; // the outcome whose future the learner has asked for
     this.state = html("span", { class: "cl-outlookstate" });
     this.body = html("div", { class: "cl-outlook", "aria-live": "polite" });
+    // The list may scroll a puzzle's own Undo out of sight.
+    this.undo = button("outlook-undo", "Undo", "Undo the last move (Ctrl+Z)", () => view.game.move("undo"));
     this.head = html(
       "div",
       { class: "cl-whyhead" },
       html("strong", {}, TITLE, " ", this.state),
+      this.undo,
       button("why-close", "×", "Close (Escape)", () => this.close()),
     );
   }
@@ -78,6 +81,8 @@ export class OutlookPanel {
     const { view } = this;
     if (!this.isOpen) return;
     if (!view.past.outlook) return this.close();
+    this.undo.hidden = !view.game;
+    put(this.undo, "aria-disabled", !view.game?.position?.moves);
     const [seq, at] = [view.cursor.seq, performance.now()];
     if (view.past !== this.past) Object.assign(this, { past: view.past, answers: new Map(), pending: null, seq: null });
     const isMoving = !view.isPaused || Boolean(view.chapters?.travel);

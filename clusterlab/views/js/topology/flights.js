@@ -86,6 +86,7 @@ export class MessageLayer {
       // After a jump in time, the wall is placed later than the message was lost.
       if (m.end === "partition" && m.until > m.t1 && m.stopsIn !== this.stage.layout)
         Object.assign(m, { stop: this.stage.atWall(m) ?? m.stop, stopsIn: this.stage.layout });
+      if (m.end === "blocked") m.stop = this.stage.links.signOf(m);
       const part = this.partOf(m, model, now);
       const [x, y] = pointOn(route, reducedMotion ? Math.min(0.5, m.stop) : part);
       this.drawn.push({ m, part, x, y });

@@ -7,6 +7,7 @@ import { textWidth } from "./text_width.js";
 
 export const UNHEARD = "committed, but this node doesn't know";
 export const RETRY = "retry: both copies count as one";
+export const ERASED_BY_CRASH = "lost in a crash";
 const BOX = { w: 13, h: 12 };
 const inLog = (test) => (shape) => shape.key.includes("\u0000log ") && test(shape);
 const ofKind = (wanted) => inLog(({ kind }) => kind === wanted);
@@ -28,6 +29,7 @@ const entriesFor = ({ epochWord, lostWords, commits }) => [
   [ofKind("outline"), "uncommitted", { kind: "empty", ...BOX }],
   [ofKind("refused"), "refused", { kind: "refused", ...BOX, texts: [["–", 6.5, 9, "tiny middle"]] }],
   [ofKind("overwritten"), "discarded", { kind: "overwritten", ...BOX, d: "M2 5.5 H11" }],
+  [ofKind("lost"), ERASED_BY_CRASH, { kind: "lost", ...BOX, d: "M2 5.5 H11" }],
   [ofKind("gone"), lostWords, { kind: "gone", ...BOX }],
   [inLog(({ isRetry }) => isRetry), RETRY, { kind: "text", texts: [["↻", 7, 10.5, "name middle"]] }],
   [({ kind }) => kind === "alert", "differs", { kind: "alert", w: 12, h: 12, texts: [["≠", 6, 10, "tiny middle"]] }],

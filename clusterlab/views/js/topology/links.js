@@ -11,11 +11,17 @@ const LINKED_NODES_MAX = 24; // the maximum number of servers for which links ar
 const WEB_FROM = 10; // the plain view shows this many links only while the pointer is over it
 const LINK_REACH = 9; // px within which the pointer hits a link
 const LINE_HEIGHT = 14; // px per line of a link's label
+const SIGN_REACH = 12; // px from the middle of a link's sign to its edge
+const SIGN_CLEAR = 24; // px between a link's sign and the arrows of other links
+const SIGN_SHIFTS = Array.from({ length: 15 }, (_, i) => [-i / 20, i / 20]).flat(); // fractions of a link, best first
 
 export class Links {
   constructor(stage) {
     this.stage = stage;
     this.labelBoxes = [];
+    this.signs = new Map(); // "src dst" -> the fraction of a faulty link at which its sign stands
+    this.signBoxes = [];
+    this.arrows = []; // the messages that are drawn as arrows, each as {m, route}
     this.boxes = svg("g", { class: "cl-regions" });
     this.lines = svg("g", { class: "cl-links" });
     this.walls = svg("g", { class: "cl-walls" });
@@ -56,6 +62,34 @@ export class Links {
   isPlain(model, a, b) {
     const clients = [a, b].filter((name) => model.nodes.get(name).client).length;
     return clients === 2 || (clients === 1 && !this.stage.layout.fixed);
+  }
+
+  // Move the sign of each faulty link off these arrows, whose messages it would seem to stop.
+  placeSigns(model, arrows) {
+    this.arrows = arrows;
+    this.signs.clear();
+    const parts = SIGN_SHIFTS.map((shift) => LOSS_POSITIONS.blocked + shift).filter((at) => at > 0.12 && at < 0.92);
+    this.signBoxes = [...model.links.values()].flatMap((link) => {
+      const route = this.stage.routeOf(link.src, link.dst);
+      if (!route) return [];
+      const rivals = this.rivalsOf(link);
+      const roomAt = (at) => Math.min(SIGN_CLEAR, ...rivals.map((other) => distanceTo(other, ...pointOn(route, at))));
+      const part = parts.reduce((best, at) => (roomAt(at) > roomAt(best) + 1 ? at : best));
+      this.signs.set(`${link.src}\u0000${link.dst}`, part);
+      const [x, y] = pointOn(route, part);
+      return [{ left: x - SIGN_REACH, top: y - SIGN_REACH, right: x + SIGN_REACH, bottom: y + SIGN_REACH }];
+    });
+  }
+
+  // The routes of the arrows between other nodes than a link's.
+  rivalsOf({ src, dst }) {
+    const isOther = ({ m }) => [m.src, m.dst].some((end) => end !== src && end !== dst);
+    return this.arrows.filter(isOther).map(({ route }) => route);
+  }
+
+  // The fraction of a link at which its sign stands, and at which a block stops its messages.
+  signOf({ src, dst }) {
+    return this.signs.get(`${src}\u0000${dst}`) ?? LOSS_POSITIONS.blocked;
   }
 
   draw(model) {
@@ -113,8 +147,8 @@ export class Links {
   // Draw a faulty link as an arrow, with a bar if it is blocked, and a label that lists its faults.
   drawFault(link, route, hasLabel) {
     const kind = link.block ? "cl-blocked" : link.loss ? "cl-lossy" : link.delay_ms ? "cl-slow" : "cl-odd";
-    const [x, y] = pointOn(route, LOSS_POSITIONS.blocked);
-    const turn = turnAt(route, LOSS_POSITIONS.blocked);
+    const [x, y] = pointOn(route, this.signOf(link));
+    const turn = turnAt(route, this.signOf(link));
     const sign = link.block ? "M0 -9 L0 9 M-12 -5 L-6 0 L-12 5" : "M-4 -5 L4 0 L-4 5";
     const lines = link.words.split(", ");
     const size = [
@@ -122,9 +156,9 @@ export class Links {
       LINE_HEIGHT * lines.length,
     ];
     const { nodes, tags, data } = this.stage;
-    const taken = [...nodes.obstacles, ...data.badgeBoxes, ...tags.boxes, ...this.labelBoxes];
-    const box = labelPositionFor(route, size, [this.stage.width, this.stage.height], taken);
-    hasLabel &&= !tags.boxes.some((tag) => shared(tag, box)); // the line's style still tells of the fault
+    const taken = [...nodes.obstacles, ...data.badgeBoxes, ...tags.boxes, ...this.signBoxes, ...this.labelBoxes];
+    const box = labelPositionFor(route, size, [this.stage.width, this.stage.height], taken, this.rivalsOf(link));
+    hasLabel &&= box && !tags.boxes.some((tag) => shared(tag, box)); // the line's style still tells of the fault
     if (hasLabel) this.labelBoxes.push(box);
     const place = (i) => ({ x: (box.left + box.right) / 2, y: box.top + i * LINE_HEIGHT + 10 });
     return svg(

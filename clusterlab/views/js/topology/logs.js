@@ -179,10 +179,10 @@ export function logShapes([log], width, context) {
         ...entryShapes(log, index, cell, box, continues ? { ...window, tab: 0 } : window, { ...context, baseline }),
       );
     else if (gone && (index > last || cells.has(index))) {
-      const look = context.lostLabels.has(gone[1]) ? { kind: "gone" } : struck(w, box.h);
+      const look = lookOfLost(log, index, gone, box, context);
       shapes.push({ key: `lost ${index}`, ...look, ...box, texts: cellTexts(gone, window, context) });
     } else if (index <= last) shapes.push({ key: `hole ${index}`, kind: cells.has(index) ? "empty" : "track", ...box });
-    if (isOverwritten) shapes.push(overwrittenShape(index, gone, box, window, context));
+    if (isOverwritten) shapes.push(overwrittenShape(log, index, gone, box, window, context));
     if (cell && !diverged && usual.get(cellKey(log, index)) !== String(cell)) {
       diverged = true;
       if (!isOverwritten) shapes.push(differsShape(box.x + w - 16, context.isBesideNode ? COMPACT_HEIGHT - 5 : -9));
@@ -214,13 +214,18 @@ function cellTexts([epoch, label], { cell: w, tab, labels, prefix }, style) {
   ];
 }
 
-const struck = (w, h) => ({ kind: "overwritten", d: `M2 ${h / 2} H${w - 2}` });
+// An entry that a log no longer has is filled in red if its write is lost. Otherwise it is crossed out, with a dashed
+// outline if a crash took it.
+function lookOfLost({ erased }, index, [, label], { w, h }, { lostLabels }) {
+  if (lostLabels.has(label)) return { kind: "gone" };
+  return { kind: erased?.includes(index) ? "lost" : "overwritten", d: `M2 ${h / 2} H${w - 2}` };
+}
 
-// The entry that a cell used to have. It is crossed out if no harm was done, and filled in red if its write is lost.
-function overwrittenShape(index, cell, box, window, context) {
+// The entry that a cell used to have.
+function overwrittenShape(log, index, cell, box, window, context) {
   const { y, h, baseline } = context.isTall ? ERASED : WAS;
   const texts = cellTexts(cell, window, { ...context, baseline });
-  const look = context.lostLabels.has(cell[1]) ? { kind: "gone" } : struck(box.w, h);
+  const look = lookOfLost(log, index, cell, { w: box.w, h }, context);
   return { key: `was ${index}`, ...look, ...box, y, h, over: true, texts };
 }
 

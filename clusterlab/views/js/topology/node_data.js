@@ -3,7 +3,7 @@
 import { bodyPath, leads, roleStyle, svg } from "../dom.js";
 import { boxesOnCard } from "./cards.js";
 import { describeFigure, FIGURES, groupFigures, hasSecondLine } from "./figures.js";
-import { keyShapes, meaningOf, RETRY, UNHEARD } from "./key.js";
+import { ERASED_BY_CRASH, keyShapes, meaningOf, RETRY, UNHEARD } from "./key.js";
 import { NARROW } from "./layout.js";
 import { cellKey, hasSeveralWriters, knownCells, logWindow } from "./logs.js";
 import { fit } from "./node_text.js";
@@ -217,7 +217,8 @@ export class NodeData {
     // A plain table needs a key only for the words that its cells have no room for.
     const isTerse =
       (layout.table?.isBeside || layout.route) && [...common.windows.values()].some(({ prefix }) => !prefix);
-    const rarer = area?.isFull || isGuided ? ["committed", UNHEARD, "discarded", damage.lostWords] : [];
+    const rarer =
+      area?.isFull || isGuided ? ["committed", UNHEARD, "discarded", ERASED_BY_CRASH, damage.lostWords] : [];
     if (area?.isFull) rarer.push("refused");
     const only = isPlain ? [`entry's ${history.epochWord}`, "uncommitted", RETRY, ...rarer] : null;
     const width = area?.width - (layout.table ? 0 : this.stage.corner.width); // the corner's buttons are at the bottom

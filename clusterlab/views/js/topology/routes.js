@@ -6,7 +6,7 @@ const BEND_LIMIT = 118; // px: the maximum height of a curve
 const CURVATURES = [0, 0.1, -0.1, 0.2, -0.2, 0.32, -0.32];
 const CURVE_PARTS = Array.from({ length: 15 }, (_, i) => (i + 1) / 16); // where a curve is cut into straight pieces
 const CORNER = 22; // px
-const LABELS_AT = [0.36, 0.5, 0.64]; // fractions of a route at which a label can go
+const LABELS_AT = [0.36, 0.5, 0.64, 0.22, 0.78]; // fractions of a route at which a label can go
 const EDGE = 4; // px between a label and the side of the view
 const LABEL_GAPS = [12, 26, 40, 56]; // px between a route and its label, to leave room for messages
 
@@ -108,8 +108,9 @@ export function turnAt(route, part) {
 
 // Find a place for a label of this size: next to the route, clear of its messages and inside the view.
 // Try the side to which the route is offset first, so that the labels of the two directions stay apart.
-// Choose the first place with the least overlap with the boxes in `taken`.
-export function labelPositionFor(route, [boxWidth, high], [width, height], taken) {
+// Choose the first place with the least overlap with the boxes in `taken`, or null if every place is as near to one of
+// the routes in `rivals`.
+export function labelPositionFor(route, [boxWidth, high], [width, height], taken, rivals) {
   let best = null;
   let least = Infinity;
   for (const clear of LABEL_GAPS) {
@@ -124,7 +125,8 @@ export function labelPositionFor(route, [boxWidth, high], [width, height], taken
       const box = { left, top, right: left + boxWidth, bottom: top + high };
       const moved = Math.hypot(left + boxWidth / 2 - x - over * off, top + high / 2 - y - down * off);
       const hidden = moved * boxWidth + taken.reduce((sum, other) => sum + shared(box, other), 0);
-      if (hidden < least - 1) [best, least] = [box, hidden];
+      if (hidden < least - 1 && rivals.every((other) => gapBetween(box, other) > gapBetween(box, route) + EDGE))
+        [best, least] = [box, hidden];
     }
   }
   return best;
@@ -157,6 +159,17 @@ export function lengthIn({ left, top, right, bottom }, [[ax, ay], [bx, by]]) {
     else if (room < 0) return 0;
   }
   return Math.max(0, to - from) * Math.hypot(bx - ax, by - ay);
+}
+
+// The distance from a box to a point.
+export const gapToPoint = ({ left, top, right, bottom }, [x, y]) =>
+  Math.hypot(Math.max(0, left - x, x - right), Math.max(0, top - y, y - bottom));
+
+// The distance from a box to a route, which is 0 if the route runs through it.
+export function gapBetween(box, route) {
+  if (segmentsOf(route).some((line) => lengthIn(box, line))) return 0;
+  const corners = [box.left, box.right].flatMap((x) => [box.top, box.bottom].map((y) => distanceTo(route, x, y)));
+  return Math.min(...corners, ...pointsOf(route).map((point) => gapToPoint(box, point)));
 }
 
 // The fraction of a route at which it first crosses one of these polylines, or null.

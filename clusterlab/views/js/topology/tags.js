@@ -2,13 +2,24 @@
 // stay after they have arrived. In a puzzle, a message in flight gets a tag that the player can click, but only if that
 // fits on its arrow. The puzzle's list has them all.
 //
-// A tag covers nothing. It lies on its arrow where no other arrow is as near, or else it names its sender and receiver and
-// takes the nearest free place. If there is none, the stage grows.
+// A tag covers nothing. It lies on its arrow where no other arrow is as near, and where it touches none that says
+// something else. Or else it names its sender and receiver and takes the nearest free place. If there is none, the stage
+// grows.
 
 import { put, svg } from "../dom.js";
 import { wordingsOf } from "../run/evidence.js";
 import { LOSS_POSITIONS } from "../run/model.js";
-import { distanceTo, lengthIn, pointOn, routePath, segmentsOf, turnAt, upTo } from "./routes.js";
+import {
+  distanceTo,
+  gapBetween,
+  gapToPoint,
+  lengthIn,
+  pointOn,
+  routePath,
+  segmentsOf,
+  turnAt,
+  upTo,
+} from "./routes.js";
 import { textWidth } from "./text_width.js";
 
 const PLACES = Array.from({ length: 30 }, (_, i) => (i + 1) / 30); // fractions of an arrow
@@ -19,7 +30,7 @@ const TIP = 9; // px for the pointed end of a tag
 const LINE = 13; // px for a line of small text
 const ARROW_END = 13; // px at each end of an arrow that tags leave free
 // What a place costs: for each shorter form, each px of another arrow, each px from the best place, and so on.
-const COSTS = { shorter: 100, aside: 45, crossing: 2.5, away: 0.3, growing: 5000 };
+const COSTS = { shorter: 100, aside: 45, crossing: 2.5, away: 0.3, misleading: 200, growing: 5000 };
 
 export class Tags {
   constructor(stage) {
@@ -38,22 +49,25 @@ export class Tags {
       ...stage.nodes.obstacles,
       ...[...stage.nodes.labelBoxes, ...stage.data.badgeBoxes].map(withMargin),
     ];
-    const key = stage.moves.size ? "moving" : JSON.stringify([obstacles, theme.font, evidence.version]);
+    const key = stage.moves.size
+      ? "moving"
+      : JSON.stringify([obstacles, theme.font, evidence.version, [...model.links.keys()]]);
     if (key === this.drawnFor) return;
     this.drawnFor = key;
     const all = stage.moves.size ? [] : [...evidence.messages, ...evidence.pending];
+    const passing = all.flatMap((m) => (m.isPending || m.loss === "blocked" ? [] : (this.arrowOf(m) ?? [])));
+    stage.links.placeSigns(model, passing);
     const arrows = all.flatMap((m) => this.arrowOf(m) ?? []);
     this.arrows.replaceChildren(...arrows.map(drawArrow).reverse());
     const taken = [...obstacles, ...arrows.flatMap(({ m, route }) => (m.isPending ? [] : around(pointOn(route, 1))))];
+    taken.push(...stage.links.signBoxes);
     const tags = [];
     const add = (group, tag) => {
       if (!tag) return false;
       taken.push(withMargin(tag.box));
       return tags.push({ ...tag, messages: group.map(({ m }) => m) });
     };
-    const kinds = [
-      ...Map.groupBy(arrows, ({ m }) => (m.isPending ? m : `${m.verb} ${m.says} ${Boolean(m.loss)}`)).values(),
-    ];
+    const kinds = [...Map.groupBy(arrows, ({ m }) => (m.isPending ? m : kindOf(m))).values()];
     const formsOf = (group, isFirst) =>
       this.formsOf(group[0].m, wordingsOf(group[0].m, model.past.hidden, isFirst, group.length));
     const left = [];
@@ -79,7 +93,8 @@ export class Tags {
   arrowOf(m) {
     const route = this.stage.routeOf(m.src, m.dst);
     if (!route) return null;
-    const stop = m.loss ? (m.loss === "partition" && this.stage.atWall(m)) || LOSS_POSITIONS[m.loss] || 0.5 : 1;
+    const barrier = m.loss === "blocked" ? this.stage.links.signOf(m) : m.loss === "partition" && this.stage.atWall(m);
+    const stop = m.loss ? barrier || LOSS_POSITIONS[m.loss] || 0.5 : 1;
     return { m, route: upTo(route, stop), style: m.value ? this.stage.valueStyle(m.value) : null };
   }
 
@@ -116,6 +131,7 @@ export class Tags {
     const solid = [around(pointOn(route, 0), 5), ...taken.filter(({ isWall }) => !(isWall && m.loss))];
     const others = arrows.filter((other) => m.isPending || !other.m.isPending);
     const rivals = others.filter((other) => ![other.m.src, other.m.dst].every((end) => end === m.src || end === m.dst));
+    const unlike = m.isPending ? [] : rivals.filter((other) => kindOf(other.m) !== kindOf(m));
     const lines = others.flatMap((other) => segmentsOf(other.route));
     const best = m.loss ? pointOn(route, 1) : route.tagAt || pointOn(route, 0.5);
     let found = null;
@@ -129,6 +145,7 @@ export class Tags {
         if (gapTo(strangers, y) < gapTo([m.src, m.dst], y) + CLEAR) continue;
         const near = place.points ? distanceTo(route, x, y) + CLEAR : CLEAR;
         if (rivals.some((other) => distanceTo(other.route, x, y) < near)) continue;
+        if (unlike.some((other) => touches(place.box, other.route))) continue;
         for (const line of lines) cost += COSTS.crossing * lengthIn(place.box, line) * (m.isPending ? 0.2 : 1);
         if (!(cost >= found?.cost)) found = { ...form, ...place, cost };
       }
@@ -142,6 +159,7 @@ export class Tags {
     const [srcs, dsts] = ["src", "dst"].map((end) => [...new Set(group.map(({ m }) => m[end]))].join(", "));
     const anchor = group[0].route.tagAt || pointOn(group[0].route, 0.5);
     const lines = arrows.flatMap(({ route }) => segmentsOf(route));
+    const unlike = arrows.filter(({ m }) => !m.isPending && kindOf(m) !== kindOf(group[0].m));
     const lowest = Math.max(height, ...taken.map(({ bottom }) => bottom));
     let found = null;
     for (const [shorter, plain] of forms.entries()) {
@@ -156,6 +174,8 @@ export class Tags {
           if (box.bottom >= height) cost += COSTS.growing + 10 * (box.bottom - height);
           if (cost >= found?.cost || taken.some((other) => covers(box, other))) continue;
           for (const line of lines) cost += COSTS.crossing * lengthIn(box, line);
+          if (cost >= found?.cost) continue;
+          if (unlike.some(({ route }) => touches(box, route))) cost += COSTS.misleading;
           if (!(cost >= found?.cost)) found = { ...form, box, cost };
         }
     }
@@ -227,6 +247,11 @@ function byCommonEnd(arrows) {
   const [bySrc, byDst] = ["src", "dst"].map((end) => [...Map.groupBy(arrows, ({ m }) => m[end]).values()]);
   return bySrc.length <= byDst.length ? bySrc : byDst;
 }
+
+const kindOf = (m) => `${m.verb} ${m.says} ${Boolean(m.loss)}`;
+
+// Whether a tag lies on an arrow, or at its head.
+const touches = (box, route) => gapBetween(box, route) < TOUCH || gapToPoint(box, pointOn(route, 1)) < ARROW_END;
 
 const cheapest = (tags) => tags.filter(Boolean).sort((a, b) => a.cost - b.cost)[0];
 
