@@ -156,9 +156,10 @@ export class Links {
       LINE_HEIGHT * lines.length,
     ];
     const { nodes, tags, data } = this.stage;
-    const taken = [...nodes.obstacles, ...data.badgeBoxes, ...tags.boxes, ...this.signBoxes, ...this.labelBoxes];
+    const texts = [...nodes.labelBoxes, ...tags.boxes];
+    const taken = [...nodes.obstacles, ...data.badgeBoxes, ...texts, ...this.signBoxes, ...this.labelBoxes];
     const box = labelPositionFor(route, size, [this.stage.width, this.stage.height], taken, this.rivalsOf(link));
-    hasLabel &&= box && !tags.boxes.some((tag) => shared(tag, box)); // the line's style still tells of the fault
+    hasLabel &&= box && !texts.some((text) => shared(text, box)); // the line's style still tells of the fault
     if (hasLabel) this.labelBoxes.push(box);
     const place = (i) => ({ x: (box.left + box.right) / 2, y: box.top + i * LINE_HEIGHT + 10 });
     return svg(
