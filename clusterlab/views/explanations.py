@@ -25,7 +25,7 @@ SHARE = 0.1
 REPLAY_S = 10.0
 """The time budget for counting the decisions of a recorded run."""
 PROGRESS_S = 0.4
-"""How often a view is told how far the rerun for its question has got."""
+"""The interval between progress updates while a view waits for an explanation."""
 SAVED_MAX = 60
 """The most chapters whose answers a page stores."""
 SAVED_DAMAGE_MAX = 20
