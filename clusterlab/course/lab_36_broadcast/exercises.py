@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from functools import partial
-from itertools import combinations, permutations
+from itertools import combinations, islice, permutations
 from random import Random
 
 from clusterlab.check.invariants import broadcast
@@ -23,8 +23,8 @@ from clusterlab.protocols.broadcast.consensus import ARBITER
 BOOK = "Cachin, Guerraoui and Rodrigues 2011"
 BUSY_ROUNDS = 12
 """How many rounds an order may wait, although every office has it."""
-BUSY_LOAD = 10
-"""How many orders a busy office broadcasts in each round, to fill a batch of limited size."""
+BACKLOG_MAX = 128
+"""How many orders of a busy office wait at once, so that they fill a batch of limited size."""
 
 
 # --- for every layer ---
@@ -244,32 +244,50 @@ def _decision_first(run: Run) -> None:
     run.flow(["north"], [ARBITER])
 
 
-def _busy_rival(run: Run, quiet: NodeId, busy: NodeId, load: int) -> None:
-    run.broadcast(busy, "order 1", "order 2")
-    run.flow(dst=run.offices)
-    run.broadcast(quiet, "sale")
-    for first in range(3, 3 + BUSY_ROUNDS * load, load):
-        run.broadcast(busy, *(f"order {first + offset}" for offset in range(load)))
-        run.flow(run.offices, run.offices)
-        run.flow([busy], [ARBITER])
-        run.flow([ARBITER])
-        if run.has_delivered(quiet, "sale"):
-            return
-    run.fail("NoStarvation", f"{quiet}'s sale is still undelivered after {BUSY_ROUNDS} rounds")
-
-
 ROUNDS = (
     Scenario("west and east each get their own sale before the other's", _opposite_arrivals),
     Scenario("a decision reaches north before the sale that it contains", _decision_first),
-    *(
-        Scenario(
-            f"{busy} broadcasts {pluralize(load, 'order')} per round, and its proposal always wins",
-            partial(_busy_rival, quiet=quiet, busy=busy, load=load),
-            size=2,
-        )
-        for load in (1, BUSY_LOAD)
-        for quiet, busy in permutations(NAMES[:2])
-    ),
+)
+
+
+def _busy_rival(run: Run, quiet: NodeId, busy: NodeId, backlog: int) -> None:
+    """The busy office replaces each order that is decided, before it learns of that decision."""
+    orders = (f"order {number}" for number in range(1, (BUSY_ROUNDS + 2) * BACKLOG_MAX))
+
+    def spread(office: NodeId, *payloads: str) -> None:
+        run.broadcast(office, *payloads)
+        run.flow(run.offices, run.offices)
+
+    spread(busy, next(orders))
+    spread(quiet, "sale")
+    steps = [run.step(quiet, f"{quiet} broadcasts “sale”, and both offices receive it.")]
+    spread(busy, *islice(orders, backlog))
+    steps.append(run.step(busy, f"After that, {busy} broadcasts {pluralize(backlog, 'order')}."))
+    for number in range(1, BUSY_ROUNDS + 1):
+        earlier = len(run.delivered(quiet))
+        run.flow([busy], [ARBITER])
+        run.flow([quiet], [ARBITER])
+        run.flow([ARBITER], [quiet])
+        batch = run.delivered(quiet)[earlier:]
+        if "sale" in batch:
+            return
+        text = f"Round {number} delivers {pluralize(len(batch), 'order')} of {busy}"
+        steps.append(run.step(quiet, f"{text}, and {busy} replaces what was delivered."))
+        spread(busy, *islice(orders, len(batch)))
+        run.flow([ARBITER])
+    explanation = f"{quiet}'s sale is still undelivered after {BUSY_ROUNDS} rounds"
+    run.fail("NoStarvation", explanation, steps)
+
+
+RIVALS = tuple(
+    Scenario(
+        f"{busy} keeps broadcasting orders, and its proposal always wins",
+        partial(_busy_rival, quiet=quiet, busy=busy, backlog=backlog),
+        size=2,
+        is_long=backlog == BACKLOG_MAX,
+    )
+    for backlog in (1, BACKLOG_MAX)
+    for quiet, busy in permutations(NAMES[:2])
 )
 
 
@@ -340,6 +358,11 @@ EXERCISES = (
                 (broadcast.fifo_delivery(),),
             ),
             ScenarioCheck(RANDOM, random_scenarios(18), broadcast.uniform_total_order_broadcast()),
+            ScenarioCheck(
+                f"one sale competes with up to {BACKLOG_MAX} waiting orders of another office",
+                RIVALS,
+                properties=(),
+            ),
         ),
     ),
 )

@@ -9,6 +9,7 @@ True
 """
 
 from collections.abc import Callable
+from functools import partial
 
 from clusterlab.core.display.draw import Evidence
 from clusterlab.core.display.envelopes import unwrapped
@@ -92,6 +93,8 @@ def _is_over(sim: Simulation) -> bool:
 
 # --- crashes ---
 
+_crash_puzzle = partial(puzzle, crashes=True, allow=("drop",), obstacle=_crash_owed)
+
 
 def _split(sim: Simulation) -> tuple[list[NodeId], list[NodeId]]:
     """Return the running offices that have delivered the sale, and those that haven't."""
@@ -120,17 +123,7 @@ def lose_a_sale(layer: type[BroadcastLayer] = BestEffortBroadcast) -> NetworkGam
 
     goal = "Make one running office deliver the sale, while another never does."
     setup = _broadcasting(("west", SALE))
-    return puzzle(
-        offices(layer),
-        setup,
-        is_solved,
-        goal,
-        crashes=True,
-        allow=("drop",),
-        cause=cause,
-        obstacle=_crash_owed,
-        dead_end=dead_end,
-    )
+    return _crash_puzzle(offices(layer), setup, is_solved, goal, cause=cause, dead_end=dead_end)
 
 
 def _witnesses(sim: Simulation) -> list[NodeId]:
@@ -159,17 +152,7 @@ def deliver_and_vanish(layer: type[BroadcastLayer] = ReliableBroadcast) -> Netwo
 
     goal = "Make an office deliver the sale, while the offices that stay up never do."
     setup = _broadcasting(("west", SALE))
-    return puzzle(
-        offices(layer),
-        setup,
-        is_solved,
-        goal,
-        crashes=True,
-        allow=("drop",),
-        cause=cause,
-        obstacle=_crash_owed,
-        dead_end=dead_end,
-    )
+    return _crash_puzzle(offices(layer), setup, is_solved, goal, cause=cause, dead_end=dead_end)
 
 
 # --- order ---

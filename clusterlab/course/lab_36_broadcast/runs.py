@@ -5,6 +5,7 @@ store and send whatever it likes.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
 from random import Random
 
@@ -19,6 +20,7 @@ from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import layer_event_of
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
+from clusterlab.exercises.recording import not_recording
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
 from clusterlab.notebook.playing.network_game import MOVE_MS, ManualRun
 from clusterlab.protocols.broadcast import Arbiter, TotalOrderBroadcast
@@ -52,6 +54,7 @@ class Run:
         self.world = self._run.world
         self._monitor = PropertyMonitor(self.world, properties, FAULTS)
         self._broadcasts = 0
+        self.summary: Sequence[Sentence] = ()
 
     def broadcast(self, office: NodeId, *payloads: object) -> list[Scheduled]:
         """Let an office broadcast each payload, and return the messages that it has sent."""
@@ -81,17 +84,20 @@ class Run:
         self,
         src: Sequence[NodeId] = (),
         dst: Sequence[NodeId] = (),
-        pick: Callable[[list[Scheduled]], Scheduled] = lambda entries: entries[0],
+        pick: Callable[[list[Scheduled]], Scheduled] | None = None,
     ) -> None:
-        """Let messages arrive on these links until there are none, each time the one picked."""
+        """Let messages arrive on these links until there are none, as picked or oldest first."""
         limit = MESSAGES_PER_LINK_MAX * len(self.offices) ** 2 * max(1, self._broadcasts)
         for _ in range(TIMER_ROUNDS):
-            for _ in range(limit):
-                if not (entries := self.in_flight(src, dst)):
-                    break
-                self.take([pick(entries)])
-            else:
-                self.fail("Quiescence", f"{limit:,} messages have arrived, and more keep coming")
+            left = limit
+            while entries := self.in_flight(src, dst):
+                if not left:
+                    self.fail(
+                        "Quiescence", f"{limit:,} messages have arrived, and more keep coming"
+                    )
+                arriving = [pick(entries)] if pick else entries[:left]
+                left -= len(arriving)
+                self.take(arriving)
             timers = [entry for entry in self.world.pending() if entry.channel is None]
             if not timers:
                 return
@@ -107,18 +113,22 @@ class Run:
             if is_lost():
                 self.world.lose(entry)
 
-    def has_delivered(self, office: NodeId, payload: object) -> bool:
-        """Whether an office's top layer has delivered this payload."""
-        return any(
-            not found.layer
-            and isinstance(found.message, Deliver)
-            and found.message.payload == payload
+    def delivered(self, office: NodeId) -> list[object]:
+        """Return the payloads that an office's top layer has delivered, in order."""
+        return [
+            found.message.payload
             for event in self.world.trace.notes(INDICATION)
             if event.node == office and (found := layer_event_of(event))
-        )
+            if not found.layer and isinstance(found.message, Deliver)
+        ]
 
-    def fail(self, name: str, explanation: str) -> None:
-        """End the run with a violation."""
+    def step(self, office: NodeId, text: str) -> Sentence:
+        """Return a sentence for `fail` about what has just happened."""
+        return Sentence(len(self.world.trace) - 1, office, text)
+
+    def fail(self, name: str, explanation: str, summary: Sequence[Sentence] = ()) -> None:
+        """End the run with a violation. A summary takes the place of the single steps."""
+        self.summary = summary
         raise ViolationError([Violation(name, explanation, self.world.now_ms)])
 
     def finish(self) -> None:
@@ -137,11 +147,13 @@ class Scenario:
         story: What happens, as a clause, or "" if the schedule is random.
         script: A function that takes the run.
         size: The number of offices.
+        is_long: Whether the run has too many steps to record the answer's calls, or to replay it.
     """
 
     story: str
     script: Callable[[Run], None]
     size: int = 3
+    is_long: bool = False
 
 
 @dataclass(frozen=True, eq=False)
@@ -158,13 +170,15 @@ class ScenarioCheck:
             on_progress(f"{self.description}, run {number} of {len(self.scenarios)}")
             run = Run(answer, scenario.size, self.properties)
             try:
-                scenario.script(run)
-                run.finish()
+                with not_recording() if scenario.is_long else nullcontext():
+                    scenario.script(run)
+                    run.finish()
             except ViolationError as error:
                 name, explanation = error.violations[0][:2]
-                story = Story(tuple(_steps(run.world.trace)), explanation)
+                story = Story(tuple(run.summary or _steps(run.world.trace)), explanation)
                 start = f"{scenario.story}. As a result, " if scenario.story else ""
-                return CheckResult("", name, start + explanation, run.world.trace, story)
+                replay = None if scenario.is_long else run.world.trace
+                return CheckResult("", name, start + explanation, replay, story)
         return CheckResult(f"{pluralize(len(self.scenarios), 'run')}: {self.description}")
 
 

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from clusterlab import Cluster, Network, component
+from clusterlab import Cluster, Network, check_exercise, component
 from clusterlab.check.invariants import broadcast
 from clusterlab.course.lab_36_broadcast import exercises, puzzles
 from clusterlab.course.lab_36_broadcast.answers import RIGHT
@@ -142,17 +142,57 @@ def test_total_order_is_causal_only_if_it_is_fifo():
     assert broken(TotalOrderBroadcast, exercises.CAUSES[:6], properties) is None
 
 
-@pytest.mark.parametrize(
-    ("key", "expected"), [(lambda one: one.sender, "NoStarvation"), (lambda _: 0, None)]
-)
-def test_a_limited_batch_must_take_the_oldest_orders(key, expected):
+def limited(size, key):
+    """Return a layer that proposes only the first `size` waiting orders, sorted by `key`."""
+
     class Limited(TotalOrderBroadcast):
         def trigger(self, event, **options):
             if isinstance(event, Proposal):
-                event = Proposal(event.round, tuple(sorted(event.value, key=key)[:2]))
+                event = Proposal(event.round, tuple(sorted(event.value, key=key)[:size]))
             super().trigger(event, **options)
 
-    assert broken(Limited, exercises.ROUNDS, []) == expected
+    return Limited
+
+
+@pytest.mark.parametrize("size", [1, 20])
+def test_a_limited_batch_must_take_the_oldest_orders(size):
+    assert broken(limited(size, lambda one: one.sender), exercises.RIVALS, []) == "NoStarvation"
+    assert broken(limited(size, lambda _: 0), exercises.RIVALS, []) is None
+
+
+@pytest.mark.long
+def test_the_largest_unfair_batch_gets_its_verdict_within_the_limits_of_a_check():
+    class Unfair(TotalOrderBroadcast):
+        def on_deliver(self, src, m):
+            if m.payload not in self.ordered:
+                self.unordered.append(m.payload)
+                self.propose()
+
+        def on_decision(self, src, m):
+            for message in m.value:
+                self.ordered.add(message)
+                self.trigger(Deliver(message.sender, message.payload))
+            self.unordered = [one for one in self.unordered if one not in self.ordered]
+            self.round += 1
+            self.propose()
+
+        def propose(self):
+            if batch := sorted(self.unordered, key=lambda one: one.sender)[: exercises.BACKLOG_MAX]:
+                self.trigger(Proposal(self.round, tuple(batch)), to=self.consensus)
+
+    assert check_exercise("36/total-order", Unfair).property == "NoStarvation"
+
+
+def test_starvation_is_told_round_by_round():
+    check = ScenarioCheck("", exercises.RIVALS, [])
+    story = check(limited(5, lambda one: one.sender), lambda _: None).story
+    assert [step.text for step in story.sentences][:4] == [
+        "west broadcasts “sale”, and both offices receive it.",
+        "After that, east broadcasts 128 orders.",
+        "Round 1 delivers 1 order of east, and east replaces what was delivered.",
+        "Round 2 delivers 5 orders of east, and east replaces what was delivered.",
+    ]
+    assert len(story.sentences) == 2 + exercises.BUSY_ROUNDS
 
 
 def _refund_wins_the_round(run):
