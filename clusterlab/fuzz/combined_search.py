@@ -28,10 +28,11 @@ from clusterlab.fuzz.guided.search import (
     situation_seeds,
 )
 from clusterlab.fuzz.loop_search import may_loop, search_loops
-from clusterlab.fuzz.model_checking import RareStates, check_models, check_prepared_states
+from clusterlab.fuzz.model_checking import check_models
 from clusterlab.fuzz.own_lines import following_own_lines
 from clusterlab.fuzz.parallel import TASKS_PER_WORKER, local_workers
 from clusterlab.fuzz.programs import runs_programs
+from clusterlab.fuzz.rare_states import RareStates, check_prepared_states
 from clusterlab.fuzz.report import FuzzReport, Progress, ProgressHook, ReportBuilder
 from clusterlab.fuzz.run import SeedResult, SeedRun
 
@@ -107,7 +108,9 @@ def deep_search(
 
     On reliable or FIFO links, the model checker tries as many crashes as `crashable` allows: at
     every step of one order of events, and in all orders if the model is small enough. While its
-    budget of states lasts, it raises the limit on timers, up to 12.
+    budget of states lasts, it raises the limit on timers, up to 12. If it doesn't finish, it
+    samples long runs with **random orders of steps**, which combine crashes, late messages and a
+    failure detector's mistakes.
 
     By default, `clusterlab check` ends after 20 random runs if the model checker can try every run
     in 20,000 states (10,000 with a bound on delay), whatever the `Bounds` are. For that, the
@@ -119,7 +122,8 @@ def deep_search(
     them, occur only in the runs with random faults, which are one in eight.
 
     Args:
-        models: A model, or several models to run in rotation.
+        models: A model, or several models to run in rotation. The model checker takes them in
+            order of size. If links lose messages, it stops after one that it can't finish.
         runs: The number of fuzz runs, which also determines the size of the bounds. With the same
             number, the same code gives the same result on every machine. The default is 200.
         seconds: Search for about this long instead of for a number of runs.

@@ -215,7 +215,7 @@ def run_seeds(
         builder.interrupted = True
     determinism_problems = []
     if check_determinism and not runs_programs(models[0]):
-        determinism_problems = _determinism_problems(models[0])
+        determinism_problems = _determinism_problems_in(models)
     elif check_determinism and last_seed is not None and not builder.interrupted:
         determinism_problems = repeatability_problems(model_for_seed(models, last_seed), last_seed)
     report = builder.report(time.perf_counter() - start_s, determinism_problems)
@@ -223,6 +223,15 @@ def run_seeds(
         with suppress(KeyboardInterrupt):
             report.run = runner_for(model_for_seed(models, report.seed)).run(report.seed)
     return report
+
+
+def _determinism_problems_in(models: Sequence[Model]) -> list[str]:
+    """Check the first model of each set of node classes."""
+    by_classes: dict[frozenset[type], Model] = {}
+    for model in models:
+        by_classes.setdefault(frozenset(map(type, model.servers())), model)
+    problems = (problem for one in by_classes.values() for problem in _determinism_problems(one))
+    return list(dict.fromkeys(problems))
 
 
 def _determinism_problems(model: Model) -> list[str]:

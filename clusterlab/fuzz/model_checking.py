@@ -9,18 +9,17 @@ On reliable or FIFO links, further searches add one crash at a time, up to the n
 that may crash. They have states of their own. Those that try one order of the steps are cheap and
 come first. Those that try all orders come last, and only if the search with one crash finished.
 
-If a specification's operations are too many for those searches to finish, a sample of long runs
-follows (see `search/random_groups.py`).
+If those searches don't finish, samples of long runs follow: of a specification's operations among
+random groups of servers (`search/random_groups.py`), and on reliable or FIFO links, with random
+priorities (`search/random_priorities.py`).
 
 If the model has a liveness property, the searches for fair loops follow, with all clients and
 operations. They have states of their own too, and add the faults one kind at a time.
 
-Those searches start from the initial state. Others start from the rarest states of the fuzz runs.
+All these searches start from the initial state. See `rare_states.py` for those that don't.
 """
 
-from collections import Counter
-from collections.abc import Hashable, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -31,8 +30,6 @@ from clusterlab.check.explore import (
     explore_safety,
     explore_some_orders,
 )
-from clusterlab.check.invariants.clients import LINEARIZABLE
-from clusterlab.check.invariants.replicas import with_replica_invariants
 from clusterlab.check.loops.search import loop_goals
 from clusterlab.check.model.bounds import (
     COUNTED_DUPLICATES,
@@ -47,31 +44,27 @@ from clusterlab.check.search.breadth_first import Search
 from clusterlab.check.search.budgets import describe_budget
 from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.random_groups import RandomGroupsSearch
+from clusterlab.check.search.random_priorities import RandomPrioritiesSearch
 from clusterlab.check.search.report import Report
 from clusterlab.check.verdict import Evidence
 from clusterlab.core.detectors import can_be_wrong
 from clusterlab.core.display.words import pluralize
-from clusterlab.core.errors import NodeError, ScenarioError
+from clusterlab.core.errors import ScenarioError
 from clusterlab.core.faults import Link, Skew
 from clusterlab.core.node import Node
-from clusterlab.fuzz.guided.seeds import POSITIONS
-from clusterlab.fuzz.monitor import ViolationError
-from clusterlab.fuzz.parallel import model_for_seed
-from clusterlab.fuzz.prepared_states import continue_along, explore_simulation
-from clusterlab.fuzz.run import CustomRunModel, SeedResult, runner_for
-from clusterlab.fuzz.shrinker.passes import NotReproducedError
-from clusterlab.fuzz.shrinker.pipeline import shrink_trace
-from clusterlab.sim.world import World
+from clusterlab.fuzz.run import CustomRunModel, runner_for
 
 LOOP_STATES_DIVISOR = 3
 """The searches for fair loops get a third as many states, because each one costs more."""
 TIMED_STATES_DIVISOR = 3
 """With a bound on delay, all searches get a third as many, because each state has a zone too."""
-LEAD_POSITIONS = 2
-"""A search starts this long before its rare state, while the cause is still in flight."""
 SAMPLED_STEPS_MAX = 25_000
 """The steps in all sampled runs, which are about 2,000 runs of a small quorum protocol."""
-SHRINK_STEPS_MAX = 120_000
+PRIORITY_STEPS_MAX = 50_000
+"""The steps in all runs with random priorities, which are about 1,500 runs of three layers."""
+CALLS_PER_PRIORITY_STEP = 4
+"""Such runs share few steps, and each one also calls handlers for crashes and for dead ends."""
+SAMPLED_MISTAKES = 4
 OPERATIONS = 2
 """Automatic bounds submit this many operations. On reliable links, the last submit them all."""
 AUTOMATIC_BOUNDS = tuple(
@@ -97,38 +90,88 @@ class ModelChecks(NamedTuple):
 
 
 def check_models(models: Sequence[Model], states_max: int) -> ModelChecks:
-    """Check the properties of the smallest model, in about `states_max` states in total."""
-    smallest = min(models, key=lambda model: len(model.servers()))
-    servers, clients = runner_for(smallest).cluster(0)
-    model = _safety_model(smallest, servers, clients)
+    """Check the smallest model with a budget of states, and then the others, which share one more.
+
+    If links lose messages, only small models are within reach, so an unfinished one is the last.
+    """
+    smallest, *others = sorted(range(len(models)), key=lambda index: len(models[index].servers()))
+    checks = latest = _check_model(models[smallest], states_max)
+    for position, index in enumerate(others):
+        if checks.counterexample is not None:
+            break
+        if models[index].faults.loses_messages and not _is_finished(latest):
+            rest = pluralize(len(others) - position, "further model")
+            line = f"{rest}: left to the fuzzer, because the search above didn't finish"
+            return checks._replace(lines=(*checks.lines, line))
+        latest = _check_model(models[index], max(1, states_max // len(others)))
+        lines = tuple(f"model {index + 1}, {line}" for line in latest.lines)
+        checks = _followed_by(checks, latest._replace(lines=lines))
+    return checks
+
+
+def _is_finished(checks: ModelChecks) -> bool:
+    """Whether the searches for violations of safety have tried every run within their bounds."""
+    extents = {each.extent for each in checks.evidence if each.kind == "safety"}
+    return extents == {"complete"}
+
+
+def _check_model(given: Model, states_max: int) -> ModelChecks:
+    servers, clients = runner_for(given).cluster(0)
+    model = safety_model(given, servers, clients)
     if model.faults.delay_max_ms is not None:
         states_max //= TIMED_STATES_DIVISOR
-    if not isinstance(smallest, CustomRunModel):  # its runner may be what makes it progress
-        liveness = [prop for prop in smallest.properties if prop.kind == "eventually"]
+    if not isinstance(given, CustomRunModel):  # its runner may be what makes it progress
+        liveness = [prop for prop in given.properties if prop.kind == "eventually"]
         model = replace(model, properties=(*model.properties, *liveness))
-    checks = _check_safety(smallest, model, states_max)
-    if checks.counterexample is None and _has_unfinished_operations(smallest, model, checks):
+    checks = _check_safety(given, model, states_max)
+    has_unsearched_orders = bool(checks.not_covered) or _has_crashes_with_mistakes(given)
+    if checks.counterexample is None and _has_unfinished_operations(given, model, checks):
         checks = _followed_by(checks, _sample_operations(model, states_max))
+    if checks.counterexample is None and has_unsearched_orders:
+        checks = _followed_by(checks, _sample_priorities(given, model, states_max))
     if checks.counterexample is not None:
         return checks
-    model = replace(model, invoke_again=smallest.invoke_again, network=smallest.network)
-    return _followed_by(checks, _check_loops(smallest, model, states_max // LOOP_STATES_DIVISOR))
+    model = replace(model, invoke_again=given.invoke_again, network=given.network)
+    return _followed_by(checks, _check_loops(given, model, states_max // LOOP_STATES_DIVISOR))
 
 
 def _followed_by(first: ModelChecks, second: ModelChecks) -> ModelChecks:
     evidence = first.evidence + second.evidence
-    not_covered = first.not_covered + second.not_covered
+    not_covered = tuple(dict.fromkeys(first.not_covered + second.not_covered))
     return ModelChecks(first.lines + second.lines, second.counterexample, not_covered, evidence)
 
 
-def _has_unfinished_operations(smallest: Model, model: Model, checks: ModelChecks) -> bool:
+def _has_unfinished_operations(given: Model, model: Model, checks: ModelChecks) -> bool:
     """Whether the automatic bounds have left out runs with all operations of a specification."""
-    faults = smallest.faults
-    if smallest.bounds != Bounds() or faults.delay_max_ms is not None or _timing_assumption(faults):
+    faults = given.faults
+    if given.bounds != Bounds() or faults.delay_max_ms is not None or timing_assumption(faults):
         return False
     if model.spec is None or len(model.invoke) <= OPERATIONS or model.cluster()[1]:
         return False
     return faults.loses_messages or any(each.extent != "complete" for each in checks.evidence)
+
+
+def _has_crashes_with_mistakes(model: Model) -> bool:
+    """Whether runs on reliable links may have both, which the automatic bounds never combine."""
+    faults = model.faults
+    has_both = can_be_wrong(faults.detector) and faults.failures != "none"
+    return has_both and not faults.loses_messages and model.bounds == Bounds()
+
+
+def _sample_priorities(given: Model, model: Model, states_max: int) -> ModelChecks:
+    """Look for a violation in long runs with all operations, and with every kind of fault."""
+    faults = model.faults
+    if faults.delay_max_ms is not None:
+        return ModelChecks()
+    bounds = Bounds(
+        timers=TIMERS_MAX,
+        crashes=_crashes_max(faults, model.servers()),
+        detector_mistakes=SAMPLED_MISTAKES if can_be_wrong(faults.detector) else 0,
+    )
+    bounds = _within_assumptions(bounds, given.faults)
+    title = f"{_title(len(model.servers()), replace(bounds, timers=None))}, random orders of steps"
+    steps = min(states_max, PRIORITY_STEPS_MAX)
+    return _sample(title, model, bounds, steps, RandomPrioritiesSearch)
 
 
 def _sample_operations(model: Model, states_max: int) -> ModelChecks:
@@ -138,78 +181,99 @@ def _sample_operations(model: Model, states_max: int) -> ModelChecks:
         bounds = replace(bounds, network="multiset")
     servers, operations = pluralize(len(model.servers()), "server"), len(model.invoke)
     title = f"{servers}, {operations} operations in turn, each among a random group of servers"
-    try:
-        report = _search(model, bounds, min(states_max, SAMPLED_STEPS_MAX), RandomGroupsSearch)
-    except ScenarioError as error:
-        return ModelChecks((f"{title}: skipped. {str(error).splitlines()[0]}",))
-    if report.verdict == "violated":
-        return ModelChecks((f"{title}: {_outcome(report)}",), report)
+    checks = _sample(title, model, bounds, min(states_max, SAMPLED_STEPS_MAX), RandomGroupsSearch)
+    if not model.faults.loses_messages:  # the unfinished searches have reported their gap
+        return checks
     gap = (
         f"some runs with all {operations} operations, because the model checker didn't get that "
         "far. To search further, use `explore`"
     )
-    line = f"{title}: no safety violation in {report.states:,} states (sampled)"
-    return ModelChecks((line,), None, (gap,))
+    return checks._replace(not_covered=(gap,))
 
 
-def _check_safety(smallest: Model, model: Model, states_max: int) -> ModelChecks:
-    """Look for violations of safety, and for dead ends, in `model`, a form of `smallest`."""
+def _sample(
+    title: str, model: Model, bounds: Bounds, steps: int, sampler: type[Search]
+) -> ModelChecks:
+    try:
+        report = _search(model, bounds, steps, sampler)
+    except ScenarioError as error:
+        return ModelChecks((f"{title}: skipped. {str(error).splitlines()[0]}",))
+    if report.verdict == "violated":
+        return ModelChecks((f"{title}: {describe_outcome(report)}",), report)
+    return ModelChecks((f"{title}: no safety violation in {report.states:,} states (sampled)",))
+
+
+def _check_safety(given: Model, model: Model, states_max: int) -> ModelChecks:
+    """Look for violations of safety, and for dead ends, in `model`, a form of `given`."""
     servers, clients = model.cluster()
-    has_own_bounds = smallest.bounds != Bounds()
-    wanted = [smallest.bounds] if has_own_bounds else _automatic_bounds(model, len(clients))
+    has_own_bounds = given.bounds != Bounds()
+    wanted = [given.bounds] if has_own_bounds else _automatic_bounds(model, len(clients))
     all_bounds = []
-    for bounds in (_within_assumptions(bounds, smallest.faults) for bounds in wanted):
+    for bounds in (_within_assumptions(bounds, given.faults) for bounds in wanted):
         if bounds not in all_bounds:
             all_bounds.append(bounds)
     further = [] if has_own_bounds else _with_more_crashes(all_bounds, model.faults, servers)
-    further_states, is_finished = states_max // 2, False
+    further_states, unfinished = states_max // 2, list[Bounds]()
     all_bounds += [] if has_own_bounds else _with_mistakes(all_bounds[-1], model.faults)
     quick = _check_more_crashes(model, further, further_states, one_order=True)
     if quick.counterexample is not None:
         return quick
     lines, evidence = list(quick.lines), quick.evidence
-    may_rise = not (has_own_bounds or _timing_assumption(smallest.faults))
+    may_rise = not (has_own_bounds or timing_assumption(given.faults))
     queue = list(all_bounds)
     while queue:
         share, bounds = max(1, states_max // len(queue)), queue.pop(0)
-        title = "the model's own bounds" if has_own_bounds else _title(len(servers), bounds)
-        if assumption := _timing_assumption(smallest.faults):
-            title += f" (time stands still, because of `{assumption}`)"
         try:
             report = _search(model, bounds, share)
         except ScenarioError as error:
-            lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
+            lines.append(f"{_safety_title(given, bounds)}: skipped. {str(error).splitlines()[0]}")
             states_max -= share
+            unfinished.append(bounds)
             continue
+        title = _safety_title(given, _binding(bounds, report))
         is_cut = may_rise and report.verdict == "holds" and _has_reached_timers(report, bounds)
         remark = " (limit on timers reached)" if is_cut else ""
         if describe_budget("duplicates", COUNTED_DUPLICATES) in report.not_covered:
             title += f", up to {COUNTED_DUPLICATES} duplicates"
-        lines.append(f"{title}: {_outcome(report)}{remark}")
+        lines.append(f"{title}: {describe_outcome(report)}{remark}")
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
         evidence += as_one_model(report)
-        if bounds.crashes and bounds in all_bounds:
-            is_finished = report.verdict == "holds"
+        if report.verdict != "holds" and bounds in all_bounds:
+            unfinished.append(bounds)
         states_max -= min(report.states, share)
         others = [other for other in queue if replace(other, timers=bounds.timers) != bounds]
         if not _has_reached_timers(report, bounds):
             queue = others  # more timers would only repeat this search
         elif may_rise and others == queue and report.verdict == "holds":
             queue += _with_more_timers(bounds) if report.states < states_max else ()
-    if further and not is_finished:
-        return ModelChecks(tuple(lines), None, _unfinished_crashes(further[0]), evidence)
-    checks = _check_more_crashes(model, further, further_states, one_order=False)
-    lines += checks.lines
-    evidence += checks.evidence
-    return checks._replace(lines=tuple(lines), evidence=evidence)
+    checks = ModelChecks(tuple(lines), evidence=evidence)
+    if not any(bounds.crashes for bounds in unfinished):
+        more = _check_more_crashes(model, further, further_states, one_order=False)
+        checks = _followed_by(checks, more)
+    if unfinished and not (has_own_bounds or model.faults.loses_messages):
+        crashes = min(bounds.crashes for bounds in unfinished)
+        return checks._replace(not_covered=_unfinished_crashes(crashes))
+    return checks
 
 
-def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
-    """Look for fair loops in `model`, a form of `smallest`, with more and more faults."""
+def _safety_title(model: Model, bounds: Bounds) -> str:
+    has_own_bounds = model.bounds != Bounds()
+    title = "the model's own bounds" if has_own_bounds else _title(len(model.servers()), bounds)
+    assumption = timing_assumption(model.faults)
+    return f"{title} (time stands still, because of `{assumption}`)" if assumption else title
+
+
+def _binding(bounds: Bounds, report: Report) -> Bounds:
+    """Remove a limit on timers that made no difference, as in a model that has none."""
+    return bounds if _has_reached_timers(report, bounds) else replace(bounds, timers=None)
+
+
+def _check_loops(given: Model, model: Model, states_max: int) -> ModelChecks:
+    """Look for fair loops in `model`, a form of `given`, with more and more faults."""
     if not loop_goals(model):
         return ModelChecks()
-    all_bounds = _loop_bounds(smallest, model)
+    all_bounds = _loop_bounds(given, model)
     lines, evidence, gaps = [], list[Evidence](), dict[str, None]()
     for number, bounds in enumerate(all_bounds):
         share = max(1, states_max // (len(all_bounds) - number))
@@ -232,11 +296,11 @@ def _check_loops(smallest: Model, model: Model, states_max: int) -> ModelChecks:
     return ModelChecks(tuple(lines), None, tuple(gaps), tuple(evidence))
 
 
-def _loop_bounds(smallest: Model, model: Model) -> list[Bounds]:
+def _loop_bounds(given: Model, model: Model) -> list[Bounds]:
     """Return bounds without faults, then with message faults, and then with crashes."""
     faults = model.faults
-    if smallest.bounds != Bounds():
-        wanted = [replace(smallest.bounds, clients=None, operations=None, after=())]
+    if given.bounds != Bounds():
+        wanted = [replace(given.bounds, clients=None, operations=None, after=())]
     elif model.invoke_again and model.invoke:
         wanted = [Bounds()]
     else:
@@ -252,7 +316,7 @@ def _loop_bounds(smallest: Model, model: Model) -> list[Bounds]:
             replace(one, network="multiset") if network_model(one, faults) == "set" else one
             for one in wanted
         ]
-    fitted = [_within_assumptions(bounds, smallest.faults) for bounds in wanted]
+    fitted = [_within_assumptions(bounds, given.faults) for bounds in wanted]
     return [bounds for number, bounds in enumerate(fitted) if bounds not in fitted[:number]]
 
 
@@ -290,12 +354,19 @@ def _with_more_crashes(
     with_crash = [bounds for bounds in all_bounds if bounds.crashes]
     if faults.loses_messages or not with_crash:
         return []
+    counts = range(2, _crashes_max(faults, servers) + 1)
+    return [replace(with_crash[-1], crashes=crashes) for crashes in counts]
+
+
+def _crashes_max(faults: Faults, servers: Sequence[Node]) -> int:
+    """Return how many servers may be down at once."""
+    if faults.failures == "none":
+        return 0
     if isinstance(faults.crashable, int):
         count = faults.crashable
     else:
         count = sum(faults.crashable is None or node.id in faults.crashable for node in servers)
-    count = min(count, faults.down_max or count)
-    return [replace(with_crash[-1], crashes=crashes) for crashes in range(2, count + 1)]
+    return min(count, faults.down_max or count)
 
 
 def _with_mistakes(bounds: Bounds, faults: Faults) -> list[Bounds]:
@@ -311,119 +382,35 @@ def _check_more_crashes(
     lines = []
     evidence: tuple[Evidence, ...] = ()
     for bounds in all_bounds:
-        title = _title(len(model.servers()), bounds) + (", one order of steps" if one_order else "")
+        servers, order = len(model.servers()), ", one order of steps" if one_order else ""
         try:
             report = _search(
                 model, bounds, max(1, states_max), OneOrderSearch if one_order else None
             )
         except ScenarioError as error:
-            lines.append(f"{title}: skipped. {str(error).splitlines()[0]}")
-            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds), evidence)
-        lines.append(f"{title}: {_outcome(report)}")
+            lines.append(f"{_title(servers, bounds)}{order}: skipped. {str(error).splitlines()[0]}")
+            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds.crashes), evidence)
+        lines.append(
+            f"{_title(servers, _binding(bounds, report))}{order}: {describe_outcome(report)}"
+        )
         if report.verdict == "violated":
             return ModelChecks(tuple(lines), report)
         evidence += as_one_model(report)
         if report.verdict != "holds":
-            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds), evidence)
+            return ModelChecks(tuple(lines), None, _unfinished_crashes(bounds.crashes), evidence)
         states_max -= report.states
     return ModelChecks(tuple(lines), evidence=evidence)
 
 
-def _unfinished_crashes(bounds: Bounds) -> tuple[str]:
-    gap = (
-        f"some runs with {bounds.crashes} or more crashes, because the model checker didn't get "
-        f"that far. To search further, use `explore` with Bounds(crashes={bounds.crashes})"
-    )
-    return (gap,)
+def _unfinished_crashes(crashes: int) -> tuple[str]:
+    """Describe the gap that a search with this many crashes has left, since it didn't finish."""
+    which = f" with {crashes} or more crashes" if crashes else ", even without crashes"
+    bounds = f" with Bounds(crashes={crashes})" if crashes else ""
+    gap = f"some runs{which}, because the model checker didn't get that far"
+    return (f"{gap}. To search further, raise `--runs`, or use `explore`{bounds}",)
 
 
-class RareStates:
-    """Finds the moments at which guided runs reached the states that the fewest runs reach."""
-
-    def __init__(self) -> None:
-        self._visits: Counter[Hashable] = Counter()
-        self._moments: dict[Hashable, tuple[int, int]] = {}
-
-    def record(self, result: SeedResult) -> None:
-        """Count the abstract states of a run."""
-        for state, position in result.abstract_states.items():
-            self._visits[state] += 1
-            if position < self._moments.get(state, (0, POSITIONS))[1]:
-                self._moments[state] = result.seed, position
-
-    def rarest(self, count: int) -> list[tuple[int, int]]:
-        """Return the seeds and positions of the rarest states."""
-        states = sorted(self._moments, key=lambda state: self._visits[state])
-        return list(dict.fromkeys(self._moments[state] for state in states))[:count]
-
-
-def check_prepared_states(
-    models: Sequence[Model], moments: Sequence[tuple[int, int]], states_max: int
-) -> ModelChecks:
-    """Repeat runs up to just before some moments, and check every way in which they can go on."""
-    reports = []
-    for number, (seed, position) in enumerate(moments):
-        model = model_for_seed(models, seed)
-        if _restricts_network_or_clocks(model.faults) or isinstance(model, CustomRunModel):
-            continue
-        runner = runner_for(model)
-        at_ms = max(0, position - LEAD_POSITIONS) * model.faults.fault_phase_ms / POSITIONS
-        monitor = runner.prepare(seed, at_ms)
-        safety = _safety_model(model, *runner.cluster(seed))
-        crashable = runner.crashable_nodes(seed, monitor.world.servers)
-        bounds = Bounds(
-            timers=1,
-            crashes=number % 2 if crashable else 0,
-            network="multiset",
-            states_max=max(1, states_max // len(moments)),
-        )
-        faults = replace(safety.faults, crashable=tuple(crashable) or safety.faults.crashable)
-        report = explore_simulation(monitor, replace(safety, faults=faults, bounds=bounds))
-        if report.interrupted:
-            raise KeyboardInterrupt
-        if report.verdict == "violated":
-            line = f"from seed {seed} at {at_ms:,.0f} ms: {_outcome(report)}"
-            return ModelChecks((line,), _with_shrunk_trace(report, monitor.world, safety))
-        reports.append(report)
-    if not reports:
-        return ModelChecks()
-    depths, states = [report.depth for report in reports], sum(r.states for r in reports)
-    title = f"{pluralize(len(reports), 'prepared state')}, 1 timer, up to 1 restart"
-    reach = f"up to depth {min(depths)} to {max(depths)} ({states:,} states)"
-    return ModelChecks((f"{title}: no safety violation {reach}",))
-
-
-def _with_shrunk_trace(report: Report, world: World, model: Model) -> Report:
-    """Play a counterexample to its end, and shrink the whole run, including the preparation."""
-    with suppress(ViolationError, NodeError):
-        continue_along(world, report.path)
-    if model.faults.down_max is not None:  # shrinking could leave too many servers down
-        return replace(report, trace=world.trace)
-    checked = with_replica_invariants(model.properties, report.nodes)
-    try:
-        small = shrink_trace(
-            world.trace,
-            report.nodes,
-            [prop for prop in checked if prop.name == report.property],
-            spec=model.spec if report.property == LINEARIZABLE else None,
-            search_s=0,
-            steps_max=SHRINK_STEPS_MAX,
-            faults=model.faults,
-        )
-    except NotReproducedError:
-        return replace(report, trace=world.trace)
-    return replace(
-        report, trace=small.trace, path=small.path, nodes=small.nodes, explanation=small.explanation
-    )
-
-
-def _restricts_network_or_clocks(faults: Faults) -> bool:
-    """Whether a prepared state, which heals all faults at once, could break an assumption."""
-    has_timing = faults.delay_max_ms is not None or _timing_assumption(faults) is not None
-    return faults.links != "fair-loss" or bool(faults.without or faults.detector) or has_timing
-
-
-def _timing_assumption(faults: Faults) -> str | None:
+def timing_assumption(faults: Faults) -> str | None:
     """Name an assumption that a timer would break if it could fire at any moment."""
     if faults.delay_max_ms is not None and (faults.clock_ratio or 1) == 1:
         return None  # the model checker then keeps each timer to its delay
@@ -437,20 +424,20 @@ def _timing_assumption(faults: Faults) -> str | None:
 
 def _within_assumptions(bounds: Bounds, faults: Faults) -> Bounds:
     """Narrow the bounds, so that every counterexample is a run that the faults allow."""
-    if _timing_assumption(faults):
+    if timing_assumption(faults):
         bounds = replace(bounds, timers=0, ticks=0)
     if not faults.allows(Link):  # only this fault reorders the messages on a link
         bounds = replace(bounds, network="fifo")
     ticks = (
-        (bounds.ticks or 0) if faults.delay_max_ms is None or _timing_assumption(faults) else None
+        (bounds.ticks or 0) if faults.delay_max_ms is None or timing_assumption(faults) else None
     )
     return replace(bounds, ticks=ticks, goal=None, seconds_max=None)
 
 
-def _safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> Model:
+def safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node]) -> Model:
     """Keep the invariants of a model. An optional disk loss is left to the fuzzer."""
     faults = model.faults
-    if _timing_assumption(faults):
+    if timing_assumption(faults):
         faults = replace(faults, delay_max_ms=None)  # no time will pass
     if faults.restarts == "either":
         faults = replace(faults, restarts="keep", lost_disks=None)
@@ -514,7 +501,8 @@ def _search(
 def _explore(
     model: Model, bounds: Bounds, states_max: int, sampler: type[Search] | None = None
 ) -> Report:
-    limit = call_limit(max(HANDLER_CALLS_MIN, states_max), bounds.constraint)
+    calls = states_max * (CALLS_PER_PRIORITY_STEP if sampler is RandomPrioritiesSearch else 1)
+    limit = call_limit(max(HANDLER_CALLS_MIN, calls), bounds.constraint)
     states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))
     return explore_safety(model) if sampler is None else explore_some_orders(model, sampler)
@@ -534,10 +522,12 @@ def _confirmed(model: Model, bounds: Bounds, report: Report) -> Report:
         transitions=report.transitions,
         depth=report.depth,
         seconds=report.seconds,
+        assumptions=report.assumptions,
     )
 
 
-def _outcome(report: Report) -> str:
+def describe_outcome(report: Report) -> str:
+    """Say what a search for violations of safety has found, and how far it got."""
     if report.verdict == "violated":
         return f"{report.property} is violated"
     if report.verdict == "holds":

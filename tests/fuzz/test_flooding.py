@@ -115,4 +115,4 @@ def test_the_automatic_bounds_try_as_many_crashes_as_declared():
 def test_crashes_that_the_search_did_not_finish_are_reported():
     report = deep_search(flooding(4, 2, rounds=3), 2)
     assert report.ok
-    assert "Not covered: some runs with 2 or more crashes" in str(report)
+    assert "Not covered: some runs, even without crashes" in str(report)

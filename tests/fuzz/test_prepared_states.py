@@ -6,7 +6,8 @@ from clusterlab import Faults, Message, Model, Node, Timer, deep_search, durable
 from clusterlab.check import always
 from clusterlab.core.faults import Link, Skew
 from clusterlab.fuzz.guided.seeds import Branch, branched, situation_case, situation_seed
-from clusterlab.fuzz.model_checking import check_models, check_prepared_states
+from clusterlab.fuzz.model_checking import check_models
+from clusterlab.fuzz.rare_states import check_prepared_states
 from clusterlab.fuzz.run import runner_for
 from clusterlab.protocols.raft import Raft
 

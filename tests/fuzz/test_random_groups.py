@@ -80,7 +80,11 @@ def test_a_read_without_write_back_is_found_beyond_the_depth_of_the_other_search
     assert "Shortest" not in str(checks.counterexample)
 
 
-def test_a_pass_says_that_runs_with_all_operations_are_left_out():
-    checks = check_models([register("reliable", writes_back=True)], 2_000)
+@pytest.mark.parametrize(
+    ("links", "gap"),
+    [("reliable", "some runs, even without crashes"), ("fair-loss", "some runs with all 3 oper")],
+)
+def test_a_pass_says_which_runs_are_left_out(links, gap):
+    checks = check_models([register(links, writes_back=True)], 2_000)
     assert checks.counterexample is None
-    assert "some runs with all 3 operations" in checks.not_covered[0]
+    assert [one[: len(gap)] for one in checks.not_covered] == [gap]

@@ -199,7 +199,8 @@ def explored_assumptions(bounds: Bounds, faults: Faults) -> str:
     if can_be_wrong(faults.detector):
         count = bounds.detector_mistakes
         detector += f" (up to {pluralize(count, 'mistake')})" if count else " (no mistakes)"
-    return ", ".join(filter(None, (links, failures, describe_timing(faults), detector)))
+    assumptions = ", ".join(filter(None, (links, failures, describe_timing(faults), detector)))
+    return f"{assumptions}, from the end of the moves in `after`" if bounds.after else assumptions
 
 
 def exhaustive_budgets(bounds: Bounds, faults: Faults) -> list[str]:

@@ -1,7 +1,7 @@
 """The building blocks of the search tables: cells, rows of state deltas, and weights."""
 
 from collections.abc import Callable, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from clusterlab.check.search.inboxes import Inbox
 from clusterlab.check.search.moves import Move
@@ -37,6 +37,18 @@ class Cell(NamedTuple):
     local: int
     inbox: Inbox
     requests: tuple[int, ...]
+
+
+class PendingStep(NamedTuple):
+    """A message, an operation, a timer or a detector's event that a node may handle next."""
+
+    node: int
+    trigger: Any
+    """The ID of a message, or a timer."""
+    after: Cell
+    """The node's cell without the trigger, unless that `is_in_inbox`."""
+    costs: tuple[str, ...] = ()
+    is_in_inbox: bool = False
 
 
 class EnabledMove(NamedTuple):

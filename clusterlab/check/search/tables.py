@@ -11,6 +11,7 @@ smaller weights. Unlike a hash, this encoding is unique for each state.
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from functools import partial
+from itertools import chain
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 from clusterlab.check.global_state import Envelope
@@ -27,6 +28,7 @@ from clusterlab.check.search.rows import (
     Fields,
     LazyTable,
     MultiFieldMove,
+    PendingStep,
     Row,
     SingleFieldMove,
     weights_for,
@@ -232,8 +234,8 @@ class TransitionTables:
             # A crash comes first, so that paths prefer it to equivalent moves.
             yield from self._crash_moves(i, cell, budget)
             yield from self._delivery_moves(i, cell, budget)
-            yield from self._request_moves(i, cell, budget)
-            yield from self._timer_moves(i, cell, budget)
+            for _, trigger, after, costs, _ in self._requests_and_timers(i, cell):
+                yield from self._step_moves(i, cell, after, trigger, budget, costs)
         else:
             yield from self._drop_moves_while_down(i, cell, budget)
             yield from self._restart_moves(i, cell, budget)
@@ -261,16 +263,13 @@ class TransitionTables:
                         yield enabled._replace(move=enabled.move._replace(is_duplicate=True))
                 yield from self._drop_moves(i, cell, message_id, budget, ("losses",))
 
-    def _request_moves(self, i: int, cell: Cell, budget: int) -> Iterator[EnabledMove]:
+    def _requests_and_timers(self, i: int, cell: Cell) -> Iterator[PendingStep]:
         for request in dict.fromkeys(cell.requests):
             index = cell.requests.index(request)
             after = cell._replace(requests=cell.requests[:index] + cell.requests[index + 1 :])
-            yield from self._step_moves(i, cell, after, request, budget, ())
-
-    def _timer_moves(self, i: int, cell: Cell, budget: int) -> Iterator[EnabledMove]:
+            yield PendingStep(i, request, after)
         for timer in self.step_table.ordered_timers[i][cell.local]:
-            kind = timer_kind(self.rules.timers, timer)
-            yield from self._step_moves(i, cell, cell, timer, budget, (kind,))
+            yield PendingStep(i, timer, cell, (timer_kind(self.rules.timers, timer),))
 
     def _step_moves(
         self, i: int, cell: Cell, after: Cell, trigger: Any, budget: int, costs: tuple[str, ...]
@@ -392,8 +391,11 @@ class TransitionTables:
         self, i: int, cell_id: int, budget: int, oracle: Oracle | None
     ) -> Iterator[EnabledMove]:
         """Yield the steps in which node `i` gets an event from the failure detector."""
-        cell, name = self.cells[i][cell_id], self.step_table.ids[i]
-        local = self.step_table.states[i][cell.local]
+        for _, trigger, cell, costs, _ in self._detections(i, self.cells[i][cell_id], oracle):
+            yield from self._step_moves(i, cell, cell, trigger, budget, costs)
+
+    def _detections(self, i: int, cell: Cell, oracle: Oracle | None) -> Iterator[PendingStep]:
+        name, local = self.step_table.ids[i], self.step_table.states[i][cell.local]
         if oracle is None or name not in oracle.servers or not local.up:
             return
         for events, costs in (
@@ -402,7 +404,7 @@ class TransitionTables:
         ):
             for event in events:
                 trigger = self.step_table.intern_message(Envelope(WORLD, name, event))
-                yield from self._step_moves(i, cell, cell, trigger, budget, costs)
+                yield PendingStep(i, trigger, cell, costs)
 
     def _detector_row(
         self, key: tuple[int, int, int, Oracle, bool]
@@ -411,6 +413,54 @@ class TransitionTables:
         row = list(self.detector_moves(*key[:4])), self.violating_steps[known:]
         del self.violating_steps[known:]
         return row
+
+    # --- one step at a time, for a search that follows a single run ---
+
+    def pending_steps(self, fields: Fields) -> Iterator[PendingStep]:
+        """Yield the steps that can be next on links without faults. This runs no handler."""
+        network, oracle = self.rules.network, self.oracle(fields)
+        for i in range(self.node_count):
+            cell = self.cells[i][fields[i]]
+            if self.step_table.states[i][cell.local].up:
+                for message_id in network.deliverable(cell.inbox):
+                    yield PendingStep(i, message_id, cell, is_in_inbox=True)
+                for step in chain(
+                    self._requests_and_timers(i, cell), self._detections(i, cell, oracle)
+                ):
+                    if self.budgets.spend(fields[-1], step.costs) is not None:
+                        yield step
+
+    def successors_by_step(
+        self, fields: Fields, step: PendingStep, *, crashes: bool = False
+    ) -> list[tuple[Move, int]]:
+        """Return the outcomes of one step. With `crashes`, those that a crash cuts short."""
+        i, trigger, after, costs, is_in_inbox = step
+        cell, budget = self.cells[i][fields[i]], fields[-1]
+        remaining = self.budgets.spend(budget, (*costs, "crashes") if crashes else costs)
+        if remaining is None or (crashes and not self._may_crash(i)):
+            return []
+        if is_in_inbox:
+            after = cell._replace(inbox=self.rules.network.take(cell.inbox, trigger))
+        outcomes = self.step_table.crash_outcomes if crashes else self.step_table.steps
+        moves = (
+            self._to_enabled_move(i, cell, after, outcome, remaining - budget)
+            for outcome in outcomes(i, cell.local, trigger)
+        )
+        return self._applied(chain.from_iterable(moves), fields)
+
+    def successors_by_fault(self, fields: Fields, i: int) -> list[tuple[Move, int]]:
+        """Return the outcomes of crashing node `i` or, if it is down, of restarting it."""
+        cell = self.cells[i][fields[i]]
+        is_up = self.step_table.states[i][cell.local].up
+        moves = self._crash_moves if is_up else self._restart_moves
+        return self._applied(moves(i, cell, fields[-1]), fields)
+
+    def _applied(self, moves: Iterable[EnabledMove], fields: Fields) -> list[tuple[Move, int]]:
+        state = self.pack(fields)
+        return [
+            (move, state + delta + sum(table[fields[j]] for j, table in field_deltas))
+            for move, delta, field_deltas in moves
+        ]
 
     # --- deltas ---
 

@@ -1,0 +1,53 @@
+"""What the searches have in common that follow single runs, which are too long to try them all.
+
+Their counterexamples are real, but they prove nothing.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Sequence
+from random import Random
+
+from clusterlab.check.search.moves import Move
+from clusterlab.check.search.report import Report
+from clusterlab.check.search.rows import Fields
+from clusterlab.check.search.synchronous import SynchronousSearch
+
+RUN_STEPS_MAX = 200
+
+
+class SampledSearch(SynchronousSearch, ABC):
+    """Samples runs, with as many steps in total as the limit on states."""
+
+    @abstractmethod
+    def _start_run(self) -> None:
+        """Forget the previous run."""
+
+    @abstractmethod
+    def _choose(self, fields: Fields) -> tuple[Move, int] | None:
+        """Return the run's next move and the state after it, or None to end the run."""
+
+    def _search(self, requests: Sequence[tuple[int, int]], prefix: Sequence[Move | str]) -> Report:
+        starts = self._initial_frontier(requests, prefix)
+        if isinstance(starts, Report):
+            return starts
+        self._random = Random(0)
+        steps = 0
+        while steps < self.limits.states:
+            self._start_run()
+            self._next: int | None = self._random.choice(starts)
+            for depth in range(RUN_STEPS_MAX):
+                if (state := self._next) is None:
+                    break
+                self._next, self.depth, steps = None, max(self.depth, depth), steps + 1
+                if isinstance(result := self._expand([state], []), Report):
+                    return result
+                if result is not None:
+                    _, move, violation = result
+                    return self._violation_report(state, violation, move)
+        return self._report("not finished", explanation="only a sample of the runs was tried")
+
+    def _successors(self, fields: Fields) -> Iterable[tuple[Move, int]]:
+        if (chosen := self._choose(fields)) is None:
+            return ()
+        _, self._next = chosen
+        return [chosen]

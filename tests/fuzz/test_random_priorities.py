@@ -1,0 +1,154 @@
+"""The model checking of a deep search reaches the bugs that lie deep in a stack of layers."""
+
+from dataclasses import replace
+
+import pytest
+
+from clusterlab import Bounds, Faults, Model, Node, component, components, explore, volatile
+from clusterlab.check.explore import explore_some_orders
+from clusterlab.check.invariants import broadcast, consensus
+from clusterlab.check.search.random_priorities import RandomPrioritiesSearch
+from clusterlab.fuzz.model_checking import check_models
+from clusterlab.protocols.broadcast import BestEffortBroadcast, ReliableBroadcast
+from clusterlab.protocols.layers import Broadcast, Decide, Deliver, Propose
+from clusterlab.replay.replay import replay
+
+NAMES = ("p1", "p2", "p3")
+FAIL_STOP = Faults(links="reliable", failures="crash-stop", detector="perfect")
+
+
+class Ranked(Node):
+    """Hierarchical consensus: a node decides once all before it have spoken or crashed."""
+
+    members: tuple
+    below: BestEffortBroadcast = component(BestEffortBroadcast)
+    passed: set = volatile(set())
+    value: object = volatile(None)
+    adopted_from: str = volatile("")
+    has_decided: bool = volatile(False)
+
+    def on_propose(self, src, m):
+        self.value = self.value or m.value
+        self.decide_in_turn()
+
+    def on_detector_suspects(self, peer):
+        self.passed.add(peer)
+        self.decide_in_turn()
+
+    def on_deliver(self, src, m):
+        if self.adopts_from(m.sender):
+            self.value, self.adopted_from = m.payload, m.sender
+        self.passed.add(m.sender)
+        self.decide_in_turn()
+
+    def adopts_from(self, sender):
+        return self.adopted_from < sender < self.id
+
+    def decide_in_turn(self):
+        is_turn = all(name in self.passed for name in self.members if name < self.id)
+        if is_turn and self.value and not self.has_decided:
+            self.has_decided = True
+            self.trigger(Broadcast(self.value), to=self.below)
+            self.trigger(Decide(self.value))
+
+
+class AdoptsLateValues(Ranked):
+    def adopts_from(self, sender):
+        return sender < self.id
+
+
+def total_order(instance):
+    class TotalOrder(Node):
+        members: tuple
+        below: ReliableBroadcast = component(ReliableBroadcast)
+        rounds: object = components(instance)
+        round: int = volatile(1)
+        waiting: set = volatile(set())
+        done: set = volatile(set())
+
+        def on_broadcast(self, src, m):
+            self.trigger(m, to=self.below)
+
+        def on_deliver(self, src, m):
+            self.waiting |= {(m.sender, m.payload)} - self.done
+            self.propose()
+
+        def on_decide(self, src, m):
+            for order in m.value:
+                self.trigger(Deliver(*order))
+            self.done |= {*m.value}
+            self.waiting -= self.done
+            self.round += 1
+            self.propose()
+
+        def propose(self):
+            if self.waiting and self.round not in self.rounds:
+                self.trigger(Propose(tuple(sorted(self.waiting))), to=self.rounds[self.round])
+
+    return Model(
+        [TotalOrder(name, members=NAMES) for name in NAMES],
+        invoke=[("p1", Broadcast("x")), ("p2", Broadcast("y"))],
+        properties=broadcast.total_order_broadcast(),
+        faults=FAIL_STOP,
+    )
+
+
+def alone(node_class, names=NAMES, faults=FAIL_STOP):
+    return Model(
+        [node_class(name, members=names) for name in names],
+        invoke=[(name, Propose(f"{name}'s value")) for name in names],
+        properties=consensus.regular_consensus(),
+        faults=faults,
+    )
+
+
+def sample(model, steps, **limits):
+    bounds = Bounds(states_max=steps, **limits)
+    return explore_some_orders(replace(model, bounds=bounds), RandomPrioritiesSearch)
+
+
+def test_a_crashed_nodes_message_arrives_after_its_successors():
+    report = sample(alone(AdoptsLateValues), 5_000, crashes=1)
+    assert report.property == "Agreement"
+    assert not replay(report.trace, report.nodes).disagreements
+
+
+def test_a_correct_algorithm_passes_the_same_runs_without_a_claim_to_be_complete():
+    report = sample(alone(Ranked), 2_000, crashes=3)
+    assert (report.verdict, report.violation) == ("not finished", None)
+
+
+def test_a_detector_errs_only_within_the_bounds():
+    model = alone(Ranked, faults=replace(FAIL_STOP, detector="eventually-perfect"))
+    assert sample(model, 1_000, crashes=1).violation is None
+    assert sample(model, 1_000, crashes=1, detector_mistakes=2).property == "Agreement"
+
+
+@pytest.mark.long
+def test_the_same_bug_is_found_inside_total_order_broadcast():
+    checks = check_models([total_order(AdoptsLateValues)], 30_000)
+    assert "random orders of steps" in checks.lines[-1]
+    assert checks.counterexample.trace.of("kill")
+
+
+@pytest.mark.long
+def test_the_gap_starts_at_the_fewest_crashes_whose_search_did_not_finish():
+    checks = check_models([total_order(Ranked)], 600)
+    assert checks.counterexample is None
+    assert checks.not_covered[0].startswith("some runs, even without crashes")
+    assert not any("timer" in line for line in checks.lines)
+
+
+@pytest.mark.long
+def test_every_model_of_a_tuple_is_checked():
+    for first in (alone(AdoptsLateValues, NAMES[:2]), alone(Ranked)):
+        checks = check_models([first, alone(AdoptsLateValues)], 8_000)
+        assert checks.counterexample.property == "Agreement"
+        assert checks.lines[-1].startswith("model 2, 3 servers")
+
+
+def test_the_assumptions_do_not_cover_the_moves_that_come_before_a_search():
+    report = explore(replace(alone(Ranked), bounds=Bounds(after=["p1 crashes"], depth_max=1)))
+    assert report.assumptions.endswith(
+        "perfect failure detector, from the end of the moves in `after`"
+    )
