@@ -4,9 +4,11 @@ from typing import Any
 
 from clusterlab.core.display.envelopes import layers_of, unwrapped
 from clusterlab.core.display.words import truncate
+from clusterlab.core.effects import LayerEvent
 from clusterlab.core.message import WORLD, Message
 from clusterlab.core.trace import Trace
-from clusterlab.core.trace_events import AnyEvent, detector_event_of
+from clusterlab.core.trace_events import AnyEvent, detector_event_of, layer_event_of
+from clusterlab.core.values import equal
 from clusterlab.replay.contents import content_label, name_of_class
 from clusterlab.replay.deliveries import Deliveries, Handover
 
@@ -43,18 +45,27 @@ def _hold_words(trace: Trace, deliveries: Deliveries, delivery: Handover) -> tup
         return duration, f"until the failure detector reported {detected.peer}"
     if step.kind != "deliver" or step.data["src"] == WORLD:
         return duration, "until a request came"
+    if outcome := _outcome_before(deliveries, delivery):
+        return duration, f"until {outcome.layer} handed up {name_of_class(outcome.message)}"
     inner = unwrapped(step.data["msg"])
     if not layers_of(inner)[1:] and (payload := deliveries.arrivals.get(step.seq)):
         return duration, f"until “{payload}” arrived"
     if isinstance(inner, Message) and content_label(inner) != delivery.label:
         name = name_of_class(inner)
+    elif equal(inner, unwrapped(receipt.data["msg"])):
+        name = "another copy"
     else:
-        name = (
-            "a copy"
-            if deliveries.payload_in(inner) == delivery.label
-            else f"“{content_label(inner)}”"
-        )
+        name = f"“{content_label(inner)}”"
     return duration, f"until {name} arrived from {step.data['src']}"
+
+
+def _outcome_before(deliveries: Deliveries, delivery: Handover) -> LayerEvent | None:
+    """Return the step's last indication before a delivery that isn't one, such as a decision."""
+    for seq in range(delivery.event.seq - 1, delivery.event.cause or 0, -1):
+        found = deliveries.handovers.get(seq)
+        if found and found.is_up and found.layer and not found.is_delivery:
+            return layer_event_of(found.event)
+    return None
 
 
 def handover_data(handover: Handover, trace: Trace, deliveries: Deliveries) -> dict[str, Any]:

@@ -127,6 +127,13 @@ def test_a_node_shows_what_it_holds_back_until_it_delivers_it(node_class):
     assert captions(cluster.trace)[-2:] == [HOLDS, RELEASES]
 
 
+def test_a_message_that_waits_for_consensus_is_held_back_until_the_decision():
+    cluster = Simulation(group(TotalOrder), network=Network(delay_ms=10))
+    cluster.invoke("p1", Broadcast("sale"))
+    cluster.run(100)
+    assert captions(cluster.trace)[-1].endswith("until consensus[1] handed up Decide.")
+
+
 def test_a_running_view_stops_for_a_hold_and_its_end_but_not_for_other_deliveries():
     trace = finished(overtaken())
     drawings = Drawings(trace)
