@@ -125,6 +125,22 @@ def _every_loss(count: int) -> Iterator[Scenario]:
             yield Scenario(story, partial(_losing, count=count, lost=lost))
 
 
+def _only_to_east(run: Run, arrivals: Sequence[int]) -> None:
+    sent = run.broadcast("west", *(f"order {number}" for number in sorted(arrivals)))
+    copies = [entry for entry in sent if entry.host.id == "east"]
+    run.take(copies[number - 1] for number in arrivals if number <= len(copies))
+    run.crash("west")
+
+
+def _every_relay(count: int) -> Iterator[Scenario]:
+    for arrivals in permutations(range(1, count + 1)):
+        story = (
+            f"west's orders reach only east, in the sequence {', '.join(map(str, arrivals))}, "
+            "before west crashes"
+        )
+        yield Scenario(story, partial(_only_to_east, arrivals=arrivals))
+
+
 def _shuffled_burst(seed: int, count: int = 12) -> Scenario:
     arrivals = Random(seed).sample(range(1, count + 1), count)
     story = f"west's orders reach east in the sequence {', '.join(map(str, arrivals))}"
@@ -134,6 +150,7 @@ def _shuffled_burst(seed: int, count: int = 12) -> Scenario:
 ARRIVALS = (
     *_every_arrival_order("west", "west", "west", "west"),
     *_every_loss(3),
+    *_every_relay(3),
     *map(_shuffled_burst, range(3)),
 )
 
@@ -170,6 +187,7 @@ def _long_chain(run: Run) -> None:
 
 CRASHES = (
     *_pairs_of_crashes(),
+    Scenario("three offices in turn reach only the next one, and crash", _long_chain, size=5),
     Scenario("four offices in turn reach only the next one, and crash", _long_chain, size=6),
 )
 
@@ -200,6 +218,14 @@ def _other_order_first(run: Run) -> None:
     run.flow(["east"], ["north"], pick=newest)
 
 
+def _equal_effects(run: Run) -> None:
+    run.broadcast("north", "refund")
+    run.flow(dst=run.offices[:-1])
+    run.broadcast("west", "sale")
+    run.broadcast("east", "sale")
+    run.flow(dst=["south"], pick=newest)
+
+
 def _lost_cause(run: Run) -> None:
     run.broadcast("west", "sale", "refund")
     run.take(run.in_flight(["west"], ["east"])[-1:])
@@ -220,6 +246,7 @@ CAUSES = (
     Scenario("three orders, each caused by the last, reach south in reverse", _chain_of_causes, 4),
     Scenario("north has one order already when a refund overtakes its sale", _other_order_first),
     Scenario("west crashes, its first order is lost, and then east broadcasts", _lost_cause),
+    Scenario("two equal sales reach south before the refund that caused both", _equal_effects, 4),
     *_every_arrival_order("west", "east", "west", "east"),
 )
 
@@ -244,9 +271,25 @@ def _decision_first(run: Run) -> None:
     run.flow(["north"], [ARBITER])
 
 
+def _rounds_of_a_lost_office(run: Run, count: int) -> None:
+    for number in range(1, count + 1):
+        run.broadcast("west", f"order {number}")
+        run.flow(dst=["west", ARBITER])
+    run.flow([ARBITER])
+    run.crash("west")
+    run.broadcast("east", "sale")
+
+
 ROUNDS = (
     Scenario("west and east each get their own sale before the other's", _opposite_arrivals),
     Scenario("a decision reaches north before the sale that it contains", _decision_first),
+    *(
+        Scenario(
+            f"only west proposes in {rounds}, and then west crashes and east broadcasts a sale",
+            partial(_rounds_of_a_lost_office, count=count),
+        )
+        for count, rounds in ((1, "round 1"), (3, "rounds 1 to 3"))
+    ),
 )
 
 

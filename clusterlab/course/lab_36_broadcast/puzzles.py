@@ -16,9 +16,9 @@ from clusterlab.core.display.envelopes import unwrapped
 from clusterlab.core.display.narration import Point
 from clusterlab.core.display.sentences import sentence
 from clusterlab.core.display.words import join_with_and
-from clusterlab.core.node import WORLD, Message, NodeId
+from clusterlab.core.node import WORLD, Message, NodeId, component
 from clusterlab.core.trace import Trace
-from clusterlab.course.lab_36_broadcast.shop import OFFICES, Refund, Sale, offices
+from clusterlab.course.lab_36_broadcast.shop import OFFICES, Refund, Sale, offices, running
 from clusterlab.course.puzzle_setup import links_in_use, puzzle
 from clusterlab.notebook.playing.network_game import Move, NetworkGame
 from clusterlab.protocols.broadcast import (
@@ -60,13 +60,9 @@ def _orders(sim: Simulation, office: NodeId) -> tuple[Message, ...]:
     return tuple(sim.state(office)["orders"])
 
 
-def _running(sim: Simulation) -> list[NodeId]:
-    return [office for office in OFFICES if sim.health(office) != "dead"]
-
-
 def _is_quiet(sim: Simulation) -> bool:
     """Whether no running office will get another message."""
-    return not any(dst in _running(sim) for _, dst in links_in_use(sim))
+    return not any(dst in running(sim) for _, dst in links_in_use(sim))
 
 
 def _foul(sim: Simulation) -> str:
@@ -78,7 +74,7 @@ def _crash_owed(sim: Simulation) -> str:
     """Say which crash must still happen for the losses so far to be within the system model."""
     for event in sim.trace.of("drop"):
         ends = [*dict.fromkeys((event.data["src"], event.node or ""))]
-        if {*ends} <= {*_running(sim)}:
+        if {*ends} <= {*running(sim)}:
             return (
                 "These links lose a message only if its sender or receiver crashes, so you can't "
                 f"win while {join_with_and(ends)} {'stay' if ends[1:] else 'stays'} up."
@@ -98,8 +94,8 @@ _crash_puzzle = partial(puzzle, crashes=True, allow=("drop",), obstacle=_crash_o
 
 def _split(sim: Simulation) -> tuple[list[NodeId], list[NodeId]]:
     """Return the running offices that have delivered the sale, and those that haven't."""
-    knowing = [office for office in _running(sim) if _orders(sim, office)]
-    return knowing, [office for office in _running(sim) if office not in knowing]
+    knowing = [office for office in running(sim) if _orders(sim, office)]
+    return knowing, [office for office in running(sim) if office not in knowing]
 
 
 def lose_a_sale(layer: type[BroadcastLayer] = BestEffortBroadcast) -> NetworkGame:
@@ -158,6 +154,18 @@ def deliver_and_vanish(layer: type[BroadcastLayer] = ReliableBroadcast) -> Netwo
 # --- order ---
 
 
+def _without_relays(layer: type[BroadcastLayer]) -> type[BroadcastLayer]:
+    """Put a layer on best-effort broadcast, which is reliable as long as nothing crashes."""
+    if "below" not in getattr(layer, "_components", ()):
+        return layer
+
+    class Direct(layer):  # type: ignore[valid-type,misc]
+        below: BroadcastLayer = component(BestEffortBroadcast)
+
+    Direct.__name__ = layer.__name__
+    return Direct
+
+
 def refunded_first(sim: Simulation) -> NodeId | None:
     """Return an office that has delivered the refund before the sale, if there is one."""
     return next((office for office in OFFICES if _orders(sim, office)[:1] == (REFUND,)), None)
@@ -182,7 +190,9 @@ def overtake_the_sale(layer: type[BroadcastLayer] = ReliableBroadcast) -> Networ
     def dead_end(sim: Simulation) -> str:
         if _orders(sim, "north")[:1] != (SALE,):
             return ""
-        return _hold_back(sim) or "north has delivered the sale first."
+        if hold_back := _hold_back(sim):
+            return f"The layer has stopped the attack: {hold_back}"
+        return "north has delivered the sale first."
 
     def obstacle(sim: Simulation) -> str:
         return "" if _orders(sim, "north") else _hold_back(sim)
@@ -197,15 +207,17 @@ def overtake_the_sale(layer: type[BroadcastLayer] = ReliableBroadcast) -> Networ
         firsts = {unwrapped(e.data["msg"]): e.cause for e in reversed(arrivals)}
         return Point(
             QUESTION,
-            "east's refund reached north before any copy of west's sale. It had nothing to undo, "
+            "east's refund reached north before west's sale. It had nothing to undo, "
             "so at north, Ada keeps the seat.",
             evidence=Evidence([seq for seq in firsts.values() if seq is not None]),
         )
 
     goal = "Make north deliver the refund first, and then the sale."
-    nodes, setup = offices(layer, refunds_at="east"), _broadcasting(("west", SALE))
+    nodes = offices(_without_relays(layer), refunds_at="east")
+    setup = _broadcasting(("west", SALE))
     game = puzzle(nodes, setup, is_solved, goal, allow=(), obstacle=obstacle, dead_end=dead_end)
     game.cause = cause  # it also explains an attack that fails
+    game.is_winnable = not issubclass(layer, CausalBroadcast)
     return game
 
 
@@ -243,7 +255,8 @@ def sell_twice(layer: type[BroadcastLayer] = CausalBroadcast) -> NetworkGame:
 
     goal = "Make two offices deliver both sales, in opposite orders."
     setup = _broadcasting(("west", SALE), ("east", RIVAL))
-    return puzzle(offices(layer), setup, is_solved, goal, allow=(), cause=cause, dead_end=dead_end)
+    nodes = offices(_without_relays(layer))
+    return puzzle(nodes, setup, is_solved, goal, allow=(), cause=cause, dead_end=dead_end)
 
 
 def swap_two_orders() -> NetworkGame:
@@ -264,6 +277,6 @@ def swap_two_orders() -> NetworkGame:
         )
 
     goal = "Make an office deliver the refund before the sale."
-    nodes = [*offices(TotalOrderBroadcast), Arbiter(ARBITER, members=OFFICES)]
+    nodes = [*offices(_without_relays(TotalOrderBroadcast)), Arbiter(ARBITER, members=OFFICES)]
     setup = _broadcasting(("west", SALE), ("west", REFUND))
     return puzzle(nodes, setup, is_solved, goal, allow=(), cause=cause, dead_end=dead_end)

@@ -19,6 +19,7 @@ from clusterlab.core.node import WORLD, Node, NodeId
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import layer_event_of
+from clusterlab.course.lab_36_broadcast.causes import why_undelivered
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.exercises.recording import not_recording
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
@@ -29,6 +30,7 @@ from clusterlab.protocols.layers import Broadcast, Deliver
 from clusterlab.replay.contents import content_label
 from clusterlab.replay.deliveries import deliveries_in
 from clusterlab.replay.story import Sentence, Story
+from clusterlab.sim import by_hand
 from clusterlab.sim.event_queue import Scheduled
 from clusterlab.views.delivery_words import describe_deliveries
 
@@ -49,19 +51,21 @@ class Run:
         nodes: list[Node] = [answer(name, members=self.offices) for name in self.offices]
         if issubclass(answer, TotalOrderBroadcast):
             nodes.append(Arbiter(ARBITER, members=self.offices))
-        self._run = ManualRun(nodes, seed=0)
-        self._run.start()
-        self.world = self._run.world
+        run = ManualRun(nodes, seed=0)
+        run.start()
+        self.world = run.world
         self._monitor = PropertyMonitor(self.world, properties, FAULTS)
         self._broadcasts = 0
         self.summary: Sequence[Sentence] = ()
 
     def broadcast(self, office: NodeId, *payloads: object) -> list[Scheduled]:
-        """Let an office broadcast each payload, and return the messages that it has sent."""
+        """Let an office broadcast payloads in one instant, and return the messages sent."""
         earlier = {entry.number for entry in self.world.pending()}
+        self.world.now_ms += MOVE_MS
         for payload in payloads:
             self._broadcasts += 1
-            self._run.hand_over(office, Broadcast(payload))
+            self.world.submit(office, Broadcast(payload))
+            by_hand.deliver(self.world, WORLD, office)
         return [entry for entry in self.in_flight() if entry.number not in earlier]
 
     def in_flight(self, src: Sequence[NodeId] = (), dst: Sequence[NodeId] = ()) -> list[Scheduled]:
@@ -136,7 +140,8 @@ class Run:
         self.flow()
         self._monitor.start_liveness_checks()
         for unmet in self._monitor.pending_liveness():
-            self.fail(unmet.name, self._monitor.explain_unmet(unmet))
+            symptom, cause = self._monitor.explain_unmet(unmet), why_undelivered(self.world.trace)
+            self.fail(unmet.name, f"{symptom}. {cause}" if cause else symptom)
 
 
 @dataclass(frozen=True)
@@ -223,7 +228,8 @@ def random_scenarios(count: int, *, crashes: bool = True, fifo: bool = False) ->
             (chosen,) = random.choices(entries, weights)
             return next(one for one in entries if link(one) == link(chosen)) if fifo else chosen
 
-        for customer in random.sample(CUSTOMERS, 6):
+        is_repetitive = random.random() < 0.25
+        for customer in CUSTOMERS[:1] * 6 if is_repetitive else random.sample(CUSTOMERS, 6):
             run.broadcast(random.choice(running), f"sale to {customer}")
             for _ in range(random.randrange(len(run.offices) ** 2)):
                 run.take([pick(entries)] if (entries := run.in_flight()) else [])

@@ -23,7 +23,7 @@ from clusterlab.core.trace_events import AnyEvent, layer_event_of
 from clusterlab.protocols.broadcast import BestEffortBroadcast, BroadcastLayer
 from clusterlab.protocols.layers import Broadcast, Deliver
 
-__all__ = ["Refund", "Sale", "offices", "print_layers", "print_orders"]
+__all__ = ["Refund", "Sale", "offices", "print_layers", "print_orders", "running"]
 
 OFFICES = ("west", "east", "north")
 STACK = {"below.below.below": "reliable", "below.below": "causal", "below": "total order"}
@@ -87,6 +87,11 @@ def offices(layer: type[Any], **options: Any) -> list[Node]:
         below: BroadcastLayer = component(layer)
 
     return [BoxOffice(name, members=OFFICES, **options) for name in OFFICES]
+
+
+def running(cluster: BaseCluster) -> list[NodeId]:
+    """Return the offices that haven't crashed."""
+    return [office for office in cluster.servers if cluster.health(office) != "dead"]
 
 
 def print_orders(cluster: BaseCluster) -> None:

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from clusterlab import Cluster, Network, check_exercise, component
+from clusterlab import Cluster, Network, check_exercise, component, volatile
 from clusterlab.check.invariants import broadcast
 from clusterlab.course.lab_36_broadcast import exercises, puzzles
 from clusterlab.course.lab_36_broadcast.answers import RIGHT
@@ -15,6 +15,7 @@ from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.broadcast import (
     BestEffortBroadcast,
     CausalBroadcast,
+    Numbered,
     Proposal,
     RaftConsensus,
     ReliableBroadcast,
@@ -130,7 +131,9 @@ def test_the_fifo_layer_is_fifo_but_not_causal():
 
 def test_the_causal_layer_holds_the_refund_back():
     game = run_cells("36", 'overtake_the_sale(your_answer("36/causal"').game
+    assert "The layer has stopped the attack" in game.outcome
     assert "held it back" in game.outcome
+    assert game.position()["ended"]
     assert game.state("north")["orders"] == (Sale("Ada"), Refund("Ada"))
 
 
@@ -195,6 +198,79 @@ def test_starvation_is_told_round_by_round():
     assert len(story.sentences) == 2 + exercises.BUSY_ROUNDS
 
 
+class RelaysOnlyTheNewest(ReliableBroadcast):
+    def trigger(self, event, **options):
+        message = event.payload
+        if isinstance(event, Deliver) or (message.sender, message.number + 1) not in self.seen:
+            super().trigger(event, **options)
+
+
+class NumbersByTheClock(ReliableBroadcast):
+    def on_broadcast(self, src, m):
+        self.trigger(Broadcast(Numbered(self.id, self.now_ms, m.payload)), to=self.below)
+
+
+class HoldsOneOfEqualStamps(CausalBroadcast):
+    def on_deliver(self, src, m):
+        self.held = [held for held in self.held if held.payload != m.payload]
+        super().on_deliver(src, m)
+
+
+class CountsItsProposals(TotalOrderBroadcast):
+    proposals: int = volatile(0)
+
+    def trigger(self, event, **options):
+        if isinstance(event, Proposal):
+            self.proposals += 1
+            event = Proposal(self.proposals, event.value)
+        super().trigger(event, **options)
+
+
+class SkipsARound(TotalOrderBroadcast):
+    round: int = volatile(2)
+
+
+class IgnoresDecisions(TotalOrderBroadcast):
+    def on_decision(self, src, m):
+        pass
+
+
+class NeverProposes(TotalOrderBroadcast):
+    def on_deliver(self, src, m):
+        pass
+
+
+@pytest.mark.parametrize(
+    ("layer", "cause"),
+    [
+        (RelaysOnlyTheNewest, "“order 2” never reached north's `on_deliver`"),
+        (NumbersByTheClock, "`on_deliver` got “order 1”, but never handed it up"),
+        (HoldsOneOfEqualStamps, "'sale', but south hasn't delivered it"),
+        (CountsItsProposals, "which decided another proposal. No office proposed it for round 2"),
+        (SkipsARound, "for round 2, but decisions come in order, and round 1 has no proposal"),
+        (IgnoresDecisions, "Round 1 decided “sale”, but west didn't hand it up"),
+        (NeverProposes, "No proposal with “sale” ever reached consensus"),
+    ],
+)
+def test_a_layer_that_loses_an_order_is_told_where_it_got_stuck(layer, cause):
+    (exercise,) = (one for one in exercises.EXERCISES if issubclass(layer, one.base))
+    results = (check(layer, lambda _: None) for check in exercise.checks)
+    assert next(result for result in results if not result.ok).explanation.endswith(cause)
+
+
+def test_a_puzzle_without_crashes_lists_no_relays():
+    game = puzzles.overtake_the_sale(CausalBroadcast)
+    game.deliver("west", "east")
+    assert [one.says for one in game.messages] == ["sale to Ada"] * 2 + ["refund"] * 3
+
+
+def test_two_offices_sell_the_seat_even_if_the_learner_has_crashed_the_third():
+    changes = {"watch(cluster)": 'cluster.kill("west")'}
+    lab = run_cells("36", "class Stack(", '("Ada", "Bob")', changes=changes)
+    assert lab.cluster.health("east") == lab.cluster.health("north") == "up"
+    assert {*lab.cluster.state("east")["orders"]} == {Sale("Ada"), Sale("Bob")}
+
+
 def _refund_wins_the_round(run):
     run.broadcast("west", "sale", "refund")
     run.take(run.in_flight(["west"], ["east"])[-1:])
@@ -238,7 +314,7 @@ def test_any_correct_layers_can_be_stacked(layers):
 
 
 def test_the_survivors_agree_and_the_last_one_cannot_order_a_sale(capsys):
-    cluster = run_cells("36", "class Stack(", 'Sale("Bob")', 'Sale("Cy")').cluster
+    cluster = run_cells("36", "class Stack(", '("Ada", "Bob")', 'Sale("Cy")').cluster
     (last,) = (office for office in OFFICES if cluster.health(office) != "dead")
     assert {*cluster.state(last)["orders"]} == {Sale("Ada"), Sale("Bob")}
     question = find_question("36/minority")
