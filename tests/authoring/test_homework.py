@@ -407,7 +407,7 @@ def test_a_part_is_in_doubt_if_another_does_more_than_the_teachers(if_early, dou
     assert bool(doubt) != ("with the teacher's `ready`" in verdict.sentence)
 
 
-@pytest.mark.long
+@pytest.mark.extra
 @pytest.mark.usefixtures("chat")
 def test_a_report_names_only_code_that_has_run():
     code = CHAT_ANSWER.format(if_early="return True", keyword="while", is_ready=False)
@@ -597,7 +597,7 @@ def test_a_report_says_with_whose_parts_the_public_tests_pass():
     assert sentence.startswith("With the teacher's `ready`, your answer passes the public tests")
 
 
-@pytest.mark.long
+@pytest.mark.extra
 def test_random_choices_and_private_fields_are_recorded_and_needed_files_go_along(course):
     lab = write_lab(course, "watch(Cluster(pair(), seed=int(open('data/seed.txt').read())))")
     (lab / "data").mkdir()
@@ -608,6 +608,7 @@ def test_random_choices_and_private_fields_are_recorded_and_needed_files_go_alon
     assert "secret_total" not in (built / "recorded.json").read_text()
 
 
+@pytest.mark.extra(except_for=["1 / 0"])
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("cell", "message"),
@@ -750,6 +751,7 @@ STARTS = {
 }
 
 
+@pytest.mark.extra(except_for=["declared-60/request"])
 @pytest.mark.long
 @pytest.mark.parametrize("exercise", ["60/request", "60/release"])
 @pytest.mark.parametrize("field", STARTS)

@@ -63,6 +63,7 @@ def test_every_rule_that_a_lab_names_has_a_key_and_a_test():
     )
 
 
+@pytest.mark.extra(except_for=[rule for rule in KEYS if rule not in ("store-once", "one-value")])
 @pytest.mark.long
 @pytest.mark.parametrize("rule", KEYS)
 def test_removing_a_rule_gives_its_key_and_its_damage(rule):

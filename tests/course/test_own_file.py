@@ -310,6 +310,7 @@ def verdict_with(source):
     return check_my_raft()
 
 
+@pytest.mark.extra(except_for=["16/append-entries"])
 @pytest.mark.long
 @pytest.mark.usefixtures("save_lab")
 @pytest.mark.parametrize("exercise", assembly.EXERCISES)

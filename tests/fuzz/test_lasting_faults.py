@@ -183,9 +183,9 @@ class KeepsItsLeases(MultiPaxos):
         ("NeverStepsDown", "Converges"),
         ("SkipsPreVote", "ElectionsStop"),
         ("KeepsItsLeases", "CaughtUp"),
-        pytest.param("WaitsForItsSnapshot", "Converges", marks=pytest.mark.long),
-        pytest.param("AppendsNoNoOp", "Converges", marks=pytest.mark.long),
-        pytest.param("ForgetsItsLeader", "ElectionsStop", marks=pytest.mark.long),
+        pytest.param("WaitsForItsSnapshot", "Converges", marks=pytest.mark.extra),
+        pytest.param("AppendsNoNoOp", "Converges", marks=pytest.mark.extra),
+        pytest.param("ForgetsItsLeader", "ElectionsStop", marks=pytest.mark.extra),
     ],
 )
 def test_a_stall_is_found_and_its_schedule_repeats_it(bug, violated):
@@ -221,6 +221,7 @@ def test_debug_names_the_fault_that_lasts(command):
 CUT_OFF = listeners(all_are_connected, "partial-partition")
 
 
+@pytest.mark.extra(except_for=["multipaxos"])
 @pytest.mark.long
 @pytest.mark.parametrize("target", ["raft", "raft-production", "multipaxos"])
 def test_a_built_in_protocol_survives_what_it_claims(target):

@@ -84,6 +84,7 @@ def sweep(player, name):
     return [f"{name} {n}: {problem}" for n, found in enumerate(steps, 1) for problem in found]
 
 
+@pytest.mark.extra(except_for=["360x640"])
 @pytest.mark.parametrize("screen", FRAMES)
 def test_every_step_of_every_explainer_shows_its_evidence(player, screen):
     load_in_frame(player, screen)

@@ -116,6 +116,7 @@ def checked_kind(frame: SandboxFrame) -> str | None:
     return kind
 
 
+@pytest.mark.extra(except_for=["flaws0"])
 @pytest.mark.long
 @pytest.mark.parametrize("flaws", [[], ["duplicate-vote", "double-vote"]])
 def test_the_captions_agree_with_the_frames_after_random_moves(flaws: list[str]) -> None:

@@ -213,6 +213,7 @@ BUSY_PAGE = """{
 """Holds back the timers with which outputs wait for their widgets, as a busy page does."""
 
 
+@pytest.mark.extra
 def test_widgets_work_after_a_reload_while_the_kernel_and_the_page_are_slow(tmp_path):
     setup = "from clusterlab import *\ncluster = Cluster(Raft.group(5), engine='sim')"
     write_notebook(tmp_path, setup, 'predict("00/leader-dies")', "watch(cluster)")

@@ -46,7 +46,13 @@ def store_on(log, folder, *edits):
         ("snapshot-has-uncommitted-members", "overwritten_change", 5, "takes a snapshot while"),
         ("sessions-stay-behind", "retry_after_move", 0, "same command already changed the store"),
         ("transfer-acknowledged-before-commit", "leader_cut_off", 0, "group outside `apply`"),
-        ("read-keys-not-locked", "rivals_halfway", 9, "= Locked((), (None,))"),
+        pytest.param(
+            "read-keys-not-locked",
+            "rivals_halfway",
+            9,
+            "= Locked((), (None,))",
+            marks=pytest.mark.extra,
+        ),
     ],
 )
 def test_a_report_shows_the_damage_and_the_faulty_line(tmp_path, bug_name, name, seed, expected):
@@ -57,6 +63,7 @@ def test_a_report_shows_the_damage_and_the_faulty_line(tmp_path, bug_name, name,
     assert locate(bug, report) == "among facts"
 
 
+@pytest.mark.extra(except_for=["paxos"])
 @pytest.mark.long
 @pytest.mark.parametrize("log", LOGS)
 def test_a_field_that_a_snapshot_lacks_is_named_on_any_log(tmp_path, log):

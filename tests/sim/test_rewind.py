@@ -265,6 +265,7 @@ def test_a_short_rewind_repeats_only_a_few_steps(monkeypatch):
     assert next(steps) < 30 < len(sim.trace.of("fire")) // 10
 
 
+@pytest.mark.extra(except_for=["raft"])
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["raft", "hoarder"])
 def test_a_run_can_be_rewound_wherever_an_interrupt_cut_a_step_short(kind):

@@ -301,6 +301,7 @@ def test_the_starting_code_fails_and_later_cells_say_so(capsys):
     assert ready(*(OURS[name] for name in PARTS))
 
 
+@pytest.mark.extra(except_for=["37/check"])
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "old", "new", "advice"),
