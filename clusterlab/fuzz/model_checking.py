@@ -60,13 +60,13 @@ TIMED_STATES_DIVISOR = 3
 """With a bound on delay, all searches get a third as many, because each state has a zone too."""
 SAMPLED_STEPS_MAX = 25_000
 """The steps in all sampled runs, which are about 2,000 runs of a small quorum protocol."""
-PRIORITY_STEPS_MAX = 50_000
-"""The steps in all runs with random priorities, which are about 1,500 runs of three layers."""
+PRIORITY_STEPS, PRIORITY_STEPS_DIVISOR = 50_000, 3
+"""Runs with random priorities get one step per state at first, and then one per three states."""
 CALLS_PER_PRIORITY_STEP = 4
 """Such runs share few steps, and each one also calls handlers for crashes and for dead ends."""
 SAMPLED_MISTAKES = 4
 OPERATIONS = 2
-"""Automatic bounds submit this many operations. On reliable links, the last submit them all."""
+"""Automatic bounds submit this many operations. On reliable links, the last two submit all."""
 AUTOMATIC_BOUNDS = tuple(
     Bounds(clients=clients, timers=timers, crashes=crashes, ticks=0)
     for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
@@ -170,7 +170,7 @@ def _sample_priorities(given: Model, model: Model, states_max: int) -> ModelChec
     )
     bounds = _within_assumptions(bounds, given.faults)
     title = f"{_title(len(model.servers()), replace(bounds, timers=None))}, random orders of steps"
-    steps = min(states_max, PRIORITY_STEPS_MAX)
+    steps = max(min(states_max, PRIORITY_STEPS), states_max // PRIORITY_STEPS_DIVISOR)
     return _sample(title, model, bounds, steps, RandomPrioritiesSearch)
 
 
@@ -464,7 +464,8 @@ def _automatic_bounds(model: Model, clients: int) -> list[Bounds]:
         for bounds in (AUTOMATIC_BOUNDS if faults.delay_max_ms is None else SYNCHRONOUS_BOUNDS)
     ]
     if has_many_operations and not faults.loses_messages:
-        fitted.append(replace(fitted[-1], operations=None))
+        with_crash = [bounds for bounds in fitted if bounds.crashes]
+        fitted += (replace(bounds, operations=None) for bounds in (*with_crash[-1:], fitted[-1]))
     is_counted = faults.keeps_order or faults.delay_max_ms is not None  # by their network model
     if faults.loses_messages and is_counted:
         losses, duplicates = int(allows_losses(faults)), int(allows_duplicates(faults))

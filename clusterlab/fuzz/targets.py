@@ -243,7 +243,7 @@ def _load(name: str) -> type[Node] | tuple[Model, ...]:
         ) from error
     _check_not_hidden(module_name, module)
     named = getattr(module, class_name, None)
-    models = named if isinstance(named, tuple) else (named,)
+    models = tuple(named) if isinstance(named, tuple | list) else (named,)
     if models and all(isinstance(model, Model) for model in models):
         return models
     classes = {

@@ -4,9 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from clusterlab import Bounds, Faults, Model, Node, component, components, explore, volatile
+from clusterlab import Bounds, Faults, Model, Node, always, component, components, explore, volatile
 from clusterlab.check.explore import explore_some_orders
 from clusterlab.check.invariants import broadcast, consensus
+from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.random_priorities import RandomPrioritiesSearch
 from clusterlab.fuzz.model_checking import check_models
 from clusterlab.protocols.broadcast import BestEffortBroadcast, ReliableBroadcast
@@ -145,6 +146,27 @@ def test_every_model_of_a_tuple_is_checked():
         checks = check_models([first, alone(AdoptsLateValues)], 8_000)
         assert checks.counterexample.property == "Agreement"
         assert checks.lines[-1].startswith("model 2, 3 servers")
+
+
+def test_a_search_with_a_crash_submits_every_operation():
+    lines = check_models([alone(Ranked)], 300).lines
+    assert any(line.startswith("3 servers, 1 crash:") for line in lines)
+    assert any(line.startswith("3 servers, 2 crashes, one order of steps:") for line in lines)
+
+
+class Idle(Node):
+    suspected: set = volatile(set())
+
+    def on_detector_suspects(self, peer):
+        self.suspected.add(peer)
+
+
+@pytest.mark.parametrize("sampler", [OneOrderSearch, RandomPrioritiesSearch])
+def test_servers_crash_even_if_nothing_else_ever_happens(sampler):
+    few = always("Few", lambda state: all(len(node.suspected) < 2 for node in state.nodes))
+    bounds = Bounds(crashes=2, states_max=1_000)
+    model = Model([*map(Idle, NAMES)], properties=few, faults=FAIL_STOP, bounds=bounds)
+    assert explore_some_orders(model, sampler).property == "Few"
 
 
 def test_the_assumptions_do_not_cover_the_moves_that_come_before_a_search():

@@ -17,9 +17,10 @@ class OneOrderSearch(SynchronousSearch):
     """Takes the first possible step, with all its choices and crashes. It works on any tables."""
 
     def _successors(self, fields: Fields) -> Iterable[tuple[Move, int]]:
-        steps = [step for step in self.tables.successors(fields) if step[0].kind in PRIORITIES]
-        if not steps:
-            return ()
+        moves = list(self.tables.successors(fields))
+        steps = [step for step in moves if step[0].kind in PRIORITIES]
+        if not steps:  # some algorithms do nothing until a node crashes
+            return [step for step in moves if step[0].kind == "kill"]
         first = min((move for move, _ in steps), key=lambda move: PRIORITIES[move.kind])
         return [(move, new) for move, new in steps if _event(move) == _event(first)]
 

@@ -5,7 +5,7 @@ different quorums. Such a run is too long for a breadth-first search, whose effo
 orders of deliveries. Messages to the other nodes, and those of earlier operations, stay in flight.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from typing import override
 
 from clusterlab.check.search.moves import Move
@@ -20,8 +20,9 @@ class RandomGroupsSearch(SampledSearch):
     """Samples runs without crashes."""
 
     @override
-    def _start_run(self) -> None:
+    def _start_run(self, starts: Sequence[int]) -> int:
         self._group, self._held = set[str](), set[Hashable]()
+        return self._random.choice(starts)
 
     @override
     def _choose(self, fields: Fields) -> tuple[Move, int] | None:

@@ -5,11 +5,15 @@ each pending step gets a random priority, and the highest goes first, so that on
 while a whole conversation overtakes it (Yuan, Yang and Gu, "Partial Order Aware Concurrency
 Sampling", 2018).
 
-Most runs have a **victim**, whose messages arrive last on some links, and which crashes soon after
-it has sent one. The others then hear of its crash and from it in either order.
+Each run has **victims**, whose messages arrive last on some links. A victim crashes after a step
+that others could notice, and they then hear of its crash and from it in either order.
+
+Most runs start where an earlier one first brought a node into some state, so that a rare situation
+gets as many tries as a common one.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
+from functools import cached_property
 from typing import override
 
 from clusterlab.check.search.moves import Move
@@ -17,11 +21,10 @@ from clusterlab.check.search.rows import Fields, PendingStep
 from clusterlab.check.search.sampling import SampledSearch
 from clusterlab.core.detectors import DetectorEvent
 
-VICTIM_SHARE = 0.8
-"""The share of runs with a victim. In the others, any server may crash."""
-CRASH_COUNTS = (1, 1, 1, 1, 2, 3)
+RESUMED_SHARE = 0.8
+VICTIM_COUNTS = (1, 1, 2, 2, 3)
 CRASH_RATES = (0.5, 0.3, 0.1)
-"""The choices for the chance that a crash follows a step that sends a message."""
+"""The choices for the chance that a victim crashes at a step that sends or hands up something."""
 INTERRUPTED_SHARE = 0.3
 """The share of crashes that come partway through that step."""
 RESTART_RATE = 0.2
@@ -36,35 +39,65 @@ DETECTION_PRIORITIES = (-3, 4)
 class RandomPrioritiesSearch(SampledSearch):
     """Samples runs in which no message is lost or duplicated."""
 
+    @cached_property
+    def _seen(self) -> set[tuple[int, int]]:
+        """Each node with each local state that it has had."""
+        return set()
+
+    @cached_property
+    def _firsts(self) -> list[int]:
+        """The states of the cluster in which a node had a local state for the first time."""
+        return []
+
     @override
-    def _start_run(self) -> None:
+    def _start_run(self, starts: Sequence[int]) -> int:
         random = self._random
+        start = random.choice(starts)
+        if self._firsts and random.random() < RESUMED_SHARE:
+            start = self._firsts[self._early_index(self._firsts)]
+        running = self._servers(self.tables.unpack(start), up=True)
         # Algorithms with ranks let the first server lead, so it is the likeliest victim.
-        victim = int(self.tables.rules.server_count * random.random() ** 2)
-        self._victim = victim if random.random() < VICTIM_SHARE else None
-        self._crashes_left = random.choice(CRASH_COUNTS)
-        self._crash_rate = random.choice(CRASH_RATES)
+        count = min(random.choice(VICTIM_COUNTS), len(running))
+        victims = [running.pop(self._early_index(running)) for _ in range(count)]
+        self._crash_rates = {victim: random.choice(CRASH_RATES) for victim in victims}
+        self._slow_senders = {self.tables.step_table.ids[victim] for victim in victims}
         self._mistake_rate = random.choice(MISTAKE_RATES)
         self._slow_link_share = random.choice(SLOW_LINK_SHARES)
         self._link_weight = random.choice(LINK_WEIGHTS)
         self._priorities: dict[Hashable, float] = {}
         self._crashing: int | None = None
-        self._down: list[int] = []
+        return start
+
+    def _early_index(self, items: Sequence[int]) -> int:
+        return int(len(items) * self._random.random() ** 2)
+
+    def _servers(self, fields: Fields, *, up: bool) -> list[int]:
+        states, servers = self.tables.step_table.states, range(self.tables.rules.server_count)
+        return [i for i in servers if states[i][self._local(fields, i)].up == up]
+
+    def _local(self, fields: Fields, node: int) -> int:
+        return self.tables.cells[node][fields[node]].local
 
     @override
     def _choose(self, fields: Fields) -> tuple[Move, int] | None:
+        local_states = {(i, self._local(fields, i)) for i in range(self.tables.node_count)}
+        if not local_states <= self._seen:
+            self._seen.update(local_states)
+            self._firsts.append(self.tables.pack(fields))
         outcomes = self._crash_or_restart(fields)
         if not outcomes and (step := self._next_step(fields)):
             self._priorities.pop((step.node, step.trigger), None)
             outcomes = self._outcomes_of(step, fields)
+        elif not outcomes and self._crash_rates:  # some algorithms do nothing until a node crashes
+            victim, _ = self._crash_rates.popitem()
+            outcomes = self.tables.successors_by_fault(fields, victim)
         return self._random.choice(outcomes) if outcomes else None
 
     def _crash_or_restart(self, fields: Fields) -> list[tuple[Move, int]]:
         node, self._crashing = self._crashing, None
-        if node is not None:
-            self._down.append(node)
-        elif self._down and self._random.random() < RESTART_RATE:
-            node = self._down.pop(0)
+        if node is None and self._random.random() < RESTART_RATE:
+            down = self._servers(fields, up=False)
+            node = self._random.choice(down) if down else None
         return [] if node is None else self.tables.successors_by_fault(fields, node)
 
     def _next_step(self, fields: Fields) -> PendingStep | None:
@@ -78,22 +111,19 @@ class RandomPrioritiesSearch(SampledSearch):
     def _outcomes_of(self, step: PendingStep, fields: Fields) -> list[tuple[Move, int]]:
         """Take a step, and decide whether its node crashes during it or right after it."""
         random, tables = self._random, self.tables
-        may_crash = self._crashes_left and self._victim in (None, step.node)
-        if may_crash and random.random() < self._crash_rate and self._sends(step, fields):
-            self._crashes_left -= 1
-            self._victim = None
+        if random.random() < self._crash_rates.get(step.node, 0) and self._is_visible(step, fields):
+            del self._crash_rates[step.node]
             if random.random() < INTERRUPTED_SHARE and (
                 outcomes := tables.successors_by_step(fields, step, crashes=True)
             ):
-                self._down.append(step.node)
                 return outcomes
             self._crashing = step.node
         return tables.successors_by_step(fields, step)
 
-    def _sends(self, step: PendingStep, fields: Fields) -> bool:
-        local = self.tables.cells[step.node][fields[step.node]].local
+    def _is_visible(self, step: PendingStep, fields: Fields) -> bool:
+        local = self._local(fields, step.node)
         outcomes = self.tables.step_table.steps(step.node, local, step.trigger)
-        return any(outcome.sends for outcome in outcomes)
+        return any(outcome.sends or outcome.notes for outcome in outcomes)
 
     def _priority(self, step: PendingStep) -> float:
         key = step.node, step.trigger
@@ -102,14 +132,14 @@ class RandomPrioritiesSearch(SampledSearch):
         return self._priorities[key]
 
     def _new_priority(self, step: PendingStep) -> float:
-        random, steps = self._random, self.tables.step_table
+        random = self._random
         if not isinstance(step.trigger, int):  # a timer
             return random.random()
-        src, dst, msg = steps.messages[step.trigger]
+        src, dst, msg = self.tables.step_table.messages[step.trigger]
         if isinstance(msg, DetectorEvent):
             return random.uniform(*DETECTION_PRIORITIES)
         if (src, dst) not in self._priorities:
-            is_victims = self._victim is not None and steps.ids[self._victim] == src != dst
+            is_victims = src != dst and src in self._slow_senders
             is_slow = is_victims and random.random() < self._slow_link_share
             self._priorities[src, dst] = self._link_weight * random.random() - int(is_slow)
         return self._priorities[src, dst] + (1 - self._link_weight) * random.random()

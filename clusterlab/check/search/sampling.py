@@ -19,8 +19,8 @@ class SampledSearch(SynchronousSearch, ABC):
     """Samples runs, with as many steps in total as the limit on states."""
 
     @abstractmethod
-    def _start_run(self) -> None:
-        """Forget the previous run."""
+    def _start_run(self, starts: Sequence[int]) -> int:
+        """Forget the previous run, and return one of `starts` or another state that was visited."""
 
     @abstractmethod
     def _choose(self, fields: Fields) -> tuple[Move, int] | None:
@@ -33,8 +33,7 @@ class SampledSearch(SynchronousSearch, ABC):
         self._random = Random(0)
         steps = 0
         while steps < self.limits.states:
-            self._start_run()
-            self._next: int | None = self._random.choice(starts)
+            self._next: int | None = self._start_run(starts)
             for depth in range(RUN_STEPS_MAX):
                 if (state := self._next) is None:
                     break
