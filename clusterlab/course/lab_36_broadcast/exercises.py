@@ -8,6 +8,7 @@ from random import Random
 from clusterlab.check.invariants import broadcast
 from clusterlab.core.display.words import join_with_and, pluralize
 from clusterlab.core.node import NodeId
+from clusterlab.course.lab_36_broadcast.hash_order import check_hash_order
 from clusterlab.course.lab_36_broadcast.runs import (
     NAMES,
     Run,
@@ -103,26 +104,26 @@ def _every_arrival_order(*senders: NodeId) -> Iterator[Scenario]:
         yield Scenario(story, partial(_arriving, senders=senders, arrivals=arrivals), size)
 
 
-def _losing(run: Run, count: int, lost: Sequence[int]) -> None:
+def _losing(run: Run, victim: NodeId, count: int, lost: Sequence[int]) -> None:
     for number in range(1, count + 1):
-        sent = run.broadcast("west", f"order {number}")
+        sent = run.broadcast(victim, f"order {number}")
         run.take(entry for entry in sent if entry.host.id == "east" and number not in lost)
-    run.crash("west")
+    run.crash(victim)
     run.flow()
     run.broadcast("east", *(f"notice {number}" for number in range(1, count + 2)))
     run.flow(pick=newest)
 
 
-def _every_loss(count: int) -> Iterator[Scenario]:
+def _every_loss(victim: NodeId, count: int) -> Iterator[Scenario]:
     """Lose some of a crashed office's orders, so that its later ones may wait forever."""
     for size in range(1, count):
         for lost in combinations(range(1, count + 1), size):
             story = (
-                f"west broadcasts {count} orders and crashes, every copy of "
+                f"{victim} broadcasts {count} orders and crashes, every copy of "
                 f"{join_with_and(f'order {number}' for number in lost)} is lost, and then east "
                 f"broadcasts {count + 1} notices"
             )
-            yield Scenario(story, partial(_losing, count=count, lost=lost))
+            yield Scenario(story, partial(_losing, victim=victim, count=count, lost=lost))
 
 
 def _only_to_east(run: Run, arrivals: Sequence[int]) -> None:
@@ -149,7 +150,8 @@ def _shuffled_burst(seed: int, count: int = 12) -> Scenario:
 
 ARRIVALS = (
     *_every_arrival_order("west", "west", "west", "west"),
-    *_every_loss(3),
+    *_every_loss("west", 3),
+    *_every_loss("north", 3),
     *_every_relay(3),
     *map(_shuffled_burst, range(3)),
 )
@@ -401,6 +403,7 @@ EXERCISES = (
                 (broadcast.fifo_delivery(),),
             ),
             ScenarioCheck(RANDOM, random_scenarios(18), broadcast.uniform_total_order_broadcast()),
+            check_hash_order,
             ScenarioCheck(
                 f"one sale competes with up to {BACKLOG_MAX} waiting orders of another office",
                 RIVALS,

@@ -20,6 +20,7 @@ from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import layer_event_of
 from clusterlab.course.lab_36_broadcast.causes import why_undelivered
+from clusterlab.course.lab_36_broadcast.orders import Order
 from clusterlab.exercises.exercise import Answer, CheckResult, ProgressCallback
 from clusterlab.exercises.recording import not_recording
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
@@ -46,8 +47,10 @@ MESSAGES_PER_LINK_MAX = 10
 class Run:
     """A group of offices in which nothing happens until a script says so."""
 
-    def __init__(self, answer: Answer, size: int, properties: Iterable[Property]) -> None:
-        self.offices = NAMES[:size]
+    def __init__(
+        self, answer: Answer, size: int, properties: Iterable[Property], salt: int = 0
+    ) -> None:
+        self.offices, self._salt = NAMES[:size], salt
         nodes: list[Node] = [answer(name, members=self.offices) for name in self.offices]
         if issubclass(answer, TotalOrderBroadcast):
             nodes.append(Arbiter(ARBITER, members=self.offices))
@@ -58,13 +61,13 @@ class Run:
         self._broadcasts = 0
         self.summary: Sequence[Sentence] = ()
 
-    def broadcast(self, office: NodeId, *payloads: object) -> list[Scheduled]:
-        """Let an office broadcast payloads in one instant, and return the messages sent."""
+    def broadcast(self, office: NodeId, *orders: str) -> list[Scheduled]:
+        """Let an office broadcast orders in one instant, and return the messages sent."""
         earlier = {entry.number for entry in self.world.pending()}
         self.world.now_ms += MOVE_MS
-        for payload in payloads:
+        for text in orders:
             self._broadcasts += 1
-            self.world.submit(office, Broadcast(payload))
+            self.world.submit(office, Broadcast(Order(text, self._salt)))
             by_hand.deliver(self.world, WORLD, office)
         return [entry for entry in self.in_flight() if entry.number not in earlier]
 
@@ -117,10 +120,10 @@ class Run:
             if is_lost():
                 self.world.lose(entry)
 
-    def delivered(self, office: NodeId) -> list[object]:
-        """Return the payloads that an office's top layer has delivered, in order."""
+    def delivered(self, office: NodeId) -> list[str]:
+        """Return the orders that an office's top layer has delivered, in order."""
         return [
-            found.message.payload
+            content_label(found.message.payload)
             for event in self.world.trace.notes(INDICATION)
             if event.node == office and (found := layer_event_of(event))
             if not found.layer and isinstance(found.message, Deliver)
@@ -140,7 +143,8 @@ class Run:
         self.flow()
         self._monitor.start_liveness_checks()
         for unmet in self._monitor.pending_liveness():
-            symptom, cause = self._monitor.explain_unmet(unmet), why_undelivered(self.world.trace)
+            symptom = self._monitor.explain_unmet(unmet)
+            cause = why_undelivered(self.world.trace, symptom)
             self.fail(unmet.name, f"{symptom}. {cause}" if cause else symptom)
 
 
@@ -198,7 +202,7 @@ def _steps(trace: Trace) -> Iterator[Sentence]:
             label = content_label(unwrapped(event.data["msg"]))
             text = f"“{label}” from {event.data['src']} to {node} is lost."
         elif event.kind == "deliver" and event.data["src"] == WORLD:
-            text = f"{node} broadcasts “{event.data['msg'].operation.payload}”."
+            text = f"{node} broadcasts “{event.data['msg'].operation.payload.text}”."
         elif event.kind == "deliver" and node == ARBITER:
             proposer, number = event.data["src"], event.data["msg"].round
             text = f"{proposer}'s proposal for round {number} reaches {ARBITER}."

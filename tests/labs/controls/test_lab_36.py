@@ -7,14 +7,17 @@ import pytest
 
 from clusterlab import Cluster, Network, check_exercise, component, volatile
 from clusterlab.check.invariants import broadcast
+from clusterlab.core.errors import NodeError
 from clusterlab.course.lab_36_broadcast import exercises, puzzles
 from clusterlab.course.lab_36_broadcast.answers import RIGHT
+from clusterlab.course.lab_36_broadcast.hash_order import check_hash_order
 from clusterlab.course.lab_36_broadcast.runs import Scenario, ScenarioCheck, random_scenarios
 from clusterlab.course.lab_36_broadcast.shop import OFFICES, Refund, Sale, offices, print_layers
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.broadcast import (
     BestEffortBroadcast,
     CausalBroadcast,
+    Decision,
     Numbered,
     Proposal,
     RaftConsensus,
@@ -216,6 +219,15 @@ class HoldsOneOfEqualStamps(CausalBroadcast):
         super().on_deliver(src, m)
 
 
+class WaitsForTheSmallestClock(CausalBroadcast):
+    def on_deliver(self, src, m):
+        waiting = sorted([*self.held, m], key=lambda held: held.payload.clock)
+        self.held = []
+        while waiting and not self.held:
+            super().on_deliver(src, waiting.pop(0))
+        self.held += waiting
+
+
 class CountsItsProposals(TotalOrderBroadcast):
     proposals: int = volatile(0)
 
@@ -243,9 +255,10 @@ class NeverProposes(TotalOrderBroadcast):
 @pytest.mark.parametrize(
     ("layer", "cause"),
     [
-        (RelaysOnlyTheNewest, "“order 2” never reached north's `on_deliver`"),
-        (NumbersByTheClock, "`on_deliver` got “order 1”, but never handed it up"),
+        (RelaysOnlyTheNewest, "“order 2” never reached north's on_deliver"),
+        (NumbersByTheClock, "on_deliver got “order 1”, but never handed it up"),
         (HoldsOneOfEqualStamps, "'sale', but south hasn't delivered it"),
+        (WaitsForTheSmallestClock, "got “notice 2”, but never handed it up"),
         (CountsItsProposals, "which decided another proposal. No office proposed it for round 2"),
         (SkipsARound, "for round 2, but decisions come in order, and round 1 has no proposal"),
         (IgnoresDecisions, "Round 1 decided “sale”, but west didn't hand it up"),
@@ -256,6 +269,36 @@ def test_a_layer_that_loses_an_order_is_told_where_it_got_stuck(layer, cause):
     (exercise,) = (one for one in exercises.EXERCISES if issubclass(layer, one.base))
     results = (check(layer, lambda _: None) for check in exercise.checks)
     assert next(result for result in results if not result.ok).explanation.endswith(cause)
+
+
+def sorting(key, *, at_proposer=False):
+    """Return a layer that sorts the set of a batch's orders, when it proposes or delivers them."""
+
+    class Sorting(TotalOrderBroadcast):
+        def trigger(self, event, **options):
+            if at_proposer and isinstance(event, Proposal):
+                event = Proposal(event.round, tuple(sorted({*event.value}, key=key)))
+            super().trigger(event, **options)
+
+        def on_decision(self, src, m):
+            batch = m.value if at_proposer else tuple(sorted({*m.value}, key=key))
+            super().on_decision(src, Decision(m.round, batch))
+
+    return Sorting
+
+
+def test_only_a_proposer_may_leave_ties_to_the_order_of_a_set():
+    def passes(layer):
+        return check_hash_order(layer, lambda _: None).ok
+
+    assert not passes(sorting(lambda one: one.number))
+    assert passes(sorting(lambda one: one.number, at_proposer=True))
+    assert passes(sorting(lambda one: (one.number, one.sender)))
+
+
+def test_the_orders_of_a_check_cannot_be_sorted_just_as_the_shops():
+    with pytest.raises(NodeError, match="'<' not supported"):
+        check_hash_order(sorting(lambda one: (one.number, one.payload)), lambda _: None)
 
 
 def test_a_puzzle_without_crashes_lists_no_relays():
