@@ -7,9 +7,7 @@ from dataclasses import replace
 
 from clusterlab.check.invariants.clients import LINEARIZABLE
 from clusterlab.check.invariants.replicas import with_replica_invariants
-from clusterlab.check.model.bounds import (
-    Bounds,
-)
+from clusterlab.check.model.bounds import Bounds
 from clusterlab.check.model.faults import Faults
 from clusterlab.check.model.model import Model
 from clusterlab.check.search.report import Report
