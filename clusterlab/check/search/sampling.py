@@ -1,4 +1,4 @@
-"""What the searches have in common that follow single runs, which are too long to try them all.
+"""The base class of searches that sample single runs, because there are too many to try them all.
 
 Their counterexamples are real, but they prove nothing.
 """
