@@ -6,6 +6,7 @@ A scenario controls a cluster manually. A `#` starts a comment. These are the co
     failures crash-stop           from here on, properties see a crashed node's last state
     deliver n1 n2 RequestVote     deliver the oldest RequestVote in flight from n1 to n2
     deliver n1 n2 RequestVote 2   deliver the second oldest
+    deliver n1 n2 rb.beb.Data     deliver a message that names the component that it is for
     copy n1 n2 RequestVote        deliver a duplicate, and leave the original in flight
     settle n1 n2                  deliver messages between these nodes until none are left
     lose n1 n2                    drop all messages in flight from n1 to n2
@@ -49,6 +50,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.lookup import LISTED_NAMES_MAX, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
+from clusterlab.core.node_support.components import script_name
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.shrinker.step_replay import (
@@ -331,10 +333,8 @@ class _ScenarioPlayer:
         position = int(arguments[3]) if len(arguments) > 3 else 1
         matching = self.replayer.undelivered_between(src, dst, kind)
         if not 0 < position <= len(matching):
-            in_flight = [
-                f"{self.replayer.envelope(message).src} {message.dst} {message.kind}"
-                for message in self.replayer.undelivered()
-            ]
+            envelopes = map(self.replayer.envelope, self.replayer.undelivered())
+            in_flight = [f"{one.src} {one.dst} {script_name(one.msg)}" for one in envelopes]
             raise self._error(
                 line_number,
                 f"found {pluralize(len(matching), 'matching message')} in flight from {src} to "
@@ -418,7 +418,7 @@ def _command_lines(
         case "deliver":
             assert message_id is not None
             command = "copy" if move.is_duplicate else "deliver"
-            kind = type(move.msg).__name__
+            kind = script_name(replayer.envelope(message_id).msg)
             position = replayer.undelivered_between(move.src, move.node, kind).index(message_id) + 1
             yield f"{command} {move.src} {move.node} {kind}" + (
                 f" {position}" if position > 1 else ""

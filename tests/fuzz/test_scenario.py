@@ -7,11 +7,14 @@ import pytest
 from clusterlab import Client, Put, always, explore
 from clusterlab.check.search.moves import Move
 from clusterlab.core.errors import ScenarioError, UnknownName
-from clusterlab.core.node import Message, Node, NodeId, Timer, durable, volatile
+from clusterlab.core.node import WORLD, Message, Node, NodeId, Timer, durable, volatile
 from clusterlab.fuzz.scenario import play_scenario, read_message, scenario_text
+from clusterlab.protocols.layers import Broadcast
 from clusterlab.protocols.raft import Raft
 from clusterlab.replay.replay import replay
+from clusterlab.sim import Simulation
 from tests.replay.test_replay import Echo
+from tests.textbook_layers import TotalOrder, group
 
 ELECTION = """
 # n1 is elected by n2, which dies when it has answered the first heartbeat.
@@ -226,3 +229,17 @@ def test_a_scenario_in_windows_1252_is_refused(tmp_path):
     (tmp_path / "scenario.txt").write_bytes("# Führung\r\nnodes n1 n2 n3\r\n".encode("cp1252"))
     with pytest.raises(ScenarioError, match="with the encoding UTF-8"):
         play_scenario(tmp_path / "scenario.txt", Raft.group(3))
+
+
+@pytest.mark.parametrize("name", ["consensus.BebData", "ToInstance"])
+def test_a_message_for_a_component_is_named_after_that_component(name):
+    start = "nodes p1 p2 p3\ninvoke p1 Broadcast('sale')\ndeliver p1 p1 BebData\n"
+    trace = play_scenario(f"{start}deliver p1 p2 {name}", group(TotalOrder)).trace
+    assert trace.of("deliver")[-1].data["msg"].key == 1
+    with pytest.raises(ScenarioError, match=r"p1 p2 BebData, .*p1 p2 consensus\.BebData"):
+        play_scenario(f"{start}deliver p1 p2 Decide", group(TotalOrder))
+    cluster = Simulation(group(TotalOrder))
+    cluster.submit("p1", Broadcast("sale"))
+    cluster.deliver(WORLD, "p1")
+    cluster.deliver("p1", "p1", "BebData")
+    assert cluster.deliver("p1", "p2", name).data["msg"].key == 1

@@ -27,7 +27,15 @@ from clusterlab.core.detectors import (
 )
 from clusterlab.core.effects import CancelTimer, RawEffect, Send, SetTimer
 from clusterlab.core.errors import DeclarationError, UnhandledMessage, is_built_in
-from clusterlab.core.message import WORLD, LayerRequest, Message, NodeId, Timer, snake_case
+from clusterlab.core.message import (
+    WORLD,
+    LayerRequest,
+    Message,
+    NodeId,
+    Timer,
+    class_names,
+    snake_case,
+)
 from clusterlab.core.node_support.declarations import has_setter
 from clusterlab.core.node_support.handlers import (
     components_accepting,
@@ -52,6 +60,23 @@ class ComponentTimer(Timer):
 
     component: str
     timer: Timer
+
+
+def script_name(m: Message) -> str:
+    """Return what scripts call a message or timer: its class, after any component that it names.
+
+    >>> class Retry(Timer): ...
+    >>> script_name(Retry()), script_name(ComponentTimer("raft", Retry()))
+    ('Retry', 'raft.Retry')
+    """
+    if isinstance(m, ToComponent | ComponentTimer):
+        return f"{m.component}.{script_name(m.message if isinstance(m, ToComponent) else m.timer)}"
+    return type(m).__name__
+
+
+def script_names(m: Message) -> tuple[str, ...]:
+    """Return all names by which a script may pick a message or timer."""
+    return script_name(m), *class_names(type(m))
 
 
 def component[N](

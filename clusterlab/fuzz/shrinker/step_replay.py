@@ -29,9 +29,9 @@ from clusterlab.core.effects import ACCURATE_CLOCK
 from clusterlab.core.effects import Clock as NodeClock
 from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
-from clusterlab.core.message import class_names
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
+from clusterlab.core.node_support.components import script_names
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SendEvent, fault_of
@@ -433,7 +433,7 @@ class StepReplayer(Observer):
 
 def scenario_names(message: Message) -> tuple[str, ...]:
     """The names by which a scenario may refer to a message or timer, even an old scenario."""
-    return (*class_names(type(message)), *former_names(type(message)))
+    return (*script_names(message), *former_names(type(message)))
 
 
 def _pending_timer(host: Host, requested: Message | None) -> Timer | None:
