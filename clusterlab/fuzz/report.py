@@ -367,6 +367,8 @@ class FuzzReport(Result):
         for violation in self.violations:
             total = pluralize(self.seeds, "seed", commas=True)
             seeds = f"{violation.seeds:,} of {total}, first at seed {violation.first_seed}"
+            if (count := len(self.fuzzed)) > 1:
+                seeds += f", in model {violation.first_seed % count + 1} of {count}"
             lines.append(f"  {violation.property} ({seeds}): {_truncate(violation.explanation)}")
         lines += [ONLY_PROGRESS] if self._violates_only_progress() else []
         lines += [f"Determinism problem: {text}" for text in self.determinism_problems]

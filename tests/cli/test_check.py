@@ -41,7 +41,7 @@ def test_a_bug_in_a_users_class_is_found_and_its_trace_is_saved(tmp_path, comman
     arguments = ["check", target, "--seeds", "2", "--nodes", "3", "--save", str(tmp_path / "runs")]
     output = command(*arguments, *ALONE, code=cli.FAILED)
     assert "VIOLATED by 2 of 2 seeds" in output
-    assert "MonotonicAcrossRestarts (2 of 2 seeds, first at seed 0): n" in output
+    assert "MonotonicAcrossRestarts (2 of 2 seeds, first at seed 0, in model 1 of" in output
     assert f"check {target} --nodes 3 --first-seed 0 --seeds 1" in output
     (saved,) = (tmp_path / "runs").iterdir()
     assert saved.name == "clusterlab.course.planted_bugs.raft_election.ForgetsItsVote-0.jsonl"
@@ -228,6 +228,15 @@ def test_a_file_named_like_a_loaded_module_is_refused_by_name(tmp_path, monkeypa
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", [*sys.path])
     assert "Rename your file, for example to my_token.py" in command("check", "token:MODEL", code=2)
+
+
+def test_a_list_of_models_is_checked_and_the_failing_one_is_named(tmp_path, monkeypatch, command):
+    models = 'MODELS = [MODEL, Model([Node("a")], properties=lambda state: False), MODEL]'
+    (tmp_path / "three_models.py").write_text(PASSING_MODEL + models, encoding="utf-8")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    output = command("check", "three_models:MODELS", "--seeds", "3", *ALONE, code=cli.FAILED)
+    assert "(1 of 3 seeds, first at seed 1, in model 2 of 3)" in output
 
 
 @pytest.mark.long

@@ -322,7 +322,7 @@ def test_a_condition_that_no_seed_reaches_makes_the_check_vacuous():
     )
 
 
-def test_determinism_problems_are_in_the_report():
+def test_determinism_problems_of_any_model_are_in_the_report():
     class IteratesOverSet(Heartbeater):
         friends: set[str] = volatile({"b", "c", "d"})
 
@@ -330,9 +330,11 @@ def test_determinism_problems_are_in_the_report():
             super().on_tick(t)
             self.note("first", next(iter(self.friends)))
 
-    report = fuzz(
-        lambda: [IteratesOverSet("a", friend="b"), Heartbeater("b", friend="a")], seeds=(1,)
-    )
+    models = [
+        Model([first("a", friend="b"), Heartbeater("b", friend="a")])
+        for first in (Heartbeater, IteratesOverSet)
+    ]
+    report = fuzz_model(models, seeds=(0, 1))
     assert not report.ok
     assert (
         "IteratesOverSet.on_tick depends on the iteration order of a set"
