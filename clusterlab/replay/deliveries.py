@@ -22,7 +22,7 @@ from clusterlab.core.display.envelopes import layers_of
 from clusterlab.core.effects import INDICATION
 from clusterlab.core.message import WORLD, NodeId
 from clusterlab.core.node import Node
-from clusterlab.core.node_support.components import components_of
+from clusterlab.core.node_support.components import classes_in, components_of
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, DeliverEvent, SendEvent, layer_event_of
 from clusterlab.core.values import canonical_key
@@ -162,7 +162,7 @@ class Deliveries:
         if events:
             self._count, self._latest = self._count + len(events), events[-1]
             kinds = {type(node) for node in trace.nodes if node.id in self.nodes}
-            self.nodes.update(n.id for n in trace.nodes if type(n) in kinds or _is_stack(n))
+            self.nodes.update(n.id for n in trace.nodes if type(n) in kinds or self._is_stack(n))
         if self.handovers:
             for event in trace.events[self._matched : self._count]:
                 self._match(event)
@@ -276,10 +276,11 @@ class Deliveries:
         held = [self._payloads[key] for key, _ in self._waiting[node]]
         self._states[node].append((seq, len(self._labels[node]), held))
 
-
-def _is_stack(node: Node) -> bool:
-    """Whether a node is a stack of layers that will deliver, so that views make room for that."""
-    return hasattr(node, "on_broadcast") and any(components_of(node))
+    def _is_stack(self, node: Node) -> bool:
+        """Whether a node has layers that will deliver, so that views make room for that."""
+        # Consensus may have a broadcast layer too, but it is never asked to send a payload.
+        classes = classes_in(type(node)) if self._requested else [type(node)]
+        return any(hasattr(cls, "on_broadcast") for cls in classes) and any(components_of(node))
 
 
 def _keys_in(message: Any) -> dict[Hashable, None]:

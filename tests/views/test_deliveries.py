@@ -127,6 +127,12 @@ def test_a_node_shows_what_it_holds_back_until_it_delivers_it(node_class):
     assert captions(cluster.trace)[-2:] == [HOLDS, RELEASES]
 
 
+def test_a_puzzle_has_room_for_deliveries_before_its_first_move():
+    trace = overtake_the_sale(CausalBroadcast).trace
+    assert Drawings(trace).peers == ["west", "east", "north"]
+    assert shown(trace, "north") == {"delivered": []}
+
+
 def test_a_message_that_waits_for_consensus_is_held_back_until_the_decision():
     cluster = Simulation(group(TotalOrder), network=Network(delay_ms=10))
     cluster.invoke("p1", Broadcast("sale"))

@@ -50,6 +50,8 @@ class Office(Node):
         refunds_at: The office at which a customer returns the ticket as soon as it knows the sale.
     """
 
+    epoch_name_in_views = "term"
+
     members: tuple[NodeId, ...]
     refunds_at: NodeId | None = None
 
@@ -71,7 +73,8 @@ class Office(Node):
     def status(self) -> dict[str, Any]:
         raft = getattr(self.below, "consensus", None)
         role = "leader" if getattr(raft, "role", None) == "leader" else "office"
-        return {"role": role, "epoch": 0, "label": f"seat: {self.holder or 'free'}"}
+        term = getattr(raft, "current_term", 0)
+        return {"role": role, "epoch": term, "label": f"seat: {self.holder or 'free'}"}
 
 
 def offices(layer: type[Any], **options: Any) -> list[Node]:

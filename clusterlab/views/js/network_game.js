@@ -99,13 +99,13 @@ export class GamePanel extends GameControls {
       this.showAutoplay();
       if (this.isShowing) this.nextShown = setTimeout(() => this.move("show"), AUTOPLAY_MS);
     }
+    const timerRows = [...Map.groupBy(timers, ({ type, says }) => `${type} ${says}`).values()].map((same) =>
+      this.timerRow(same),
+    );
     this.keepingFocus(() => {
       this.list.replaceChildren(
         ...(requests.length ? moveGroup("Requests to submit", [this.requestRow(requests)]) : []),
-        ...moveGroup(
-          "Timers to fire",
-          [...Map.groupBy(timers, ({ type, says }) => `${type} ${says}`).values()].map((same) => this.timerRow(same)),
-        ),
+        ...(timers.length ? moveGroup("Timers to fire", timerRows) : []),
         ...moveGroup(
           "Messages in flight",
           messages.map((message) => this.messageRow(message)),
