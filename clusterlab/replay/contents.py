@@ -135,6 +135,8 @@ def _is_acknowledgment(value: Any) -> bool:
 
 
 def _items_in(value: Any) -> Iterator[Any]:
+    if isinstance(value, ToComponent):  # its other fields are an address
+        return iter([value.message])
     if isinstance(value, Mapping):
         return (item for pair in value.items() for item in pair)
     if isinstance(value, AbstractSet):

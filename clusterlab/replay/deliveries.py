@@ -114,6 +114,8 @@ class Deliveries:
         self._matched = 0
         self._payloads: dict[Hashable, str] = {}
         self._broadcasts: dict[Hashable, list[_Broadcast]] = defaultdict(list)
+        self._knowing: dict[Hashable, set[NodeId | None]] = {}
+        """For each requested content, the nodes that have had it, and so can have passed it on."""
         self._requested_in: dict[int | None, list[Hashable]] = defaultdict(list)
         self._carriers: dict[Hashable, Hashable] = {}
         """For the content of a message that carries a number as its payload, that number's key."""
@@ -211,6 +213,7 @@ class Deliveries:
                 if not handover.layer:
                     self._broadcasts[handover.key].append(_Broadcast(event.node, set()))
                     self._requested_in[event.cause].append(handover.key)
+                    self._knowing.setdefault(handover.key, set()).add(event.node)
 
     def _mark(self, event: SendEvent) -> None:
         """Note what a message looks like, if it is sent in the step that requests its payload."""
@@ -224,6 +227,10 @@ class Deliveries:
     def _receive(self, event: DeliverEvent) -> None:
         node, keys = event.node, _keys_in(event.data["msg"])
         for key in [*keys, *(self._carriers[key] for key in keys if key in self._carriers)]:
+            if (knowing := self._knowing.get(key)) is not None:
+                if event.data["src"] not in knowing:  # an equal value, such as a tag or a name
+                    continue
+                knowing.add(node)
             overlaps = [
                 len(each.marks.intersection(keys)) for each in self._broadcasts.get(key, ())
             ]

@@ -133,6 +133,17 @@ def test_a_puzzle_has_room_for_deliveries_before_its_first_move():
     assert shown(trace, "north") == {"delivered": []}
 
 
+@pytest.mark.parametrize("payload", ["consensus", "p1", "sale"])
+def test_a_payload_that_equals_a_name_is_not_received_before_it_arrives(payload):
+    cluster = Simulation(group(TotalOrder), network=Network(delay_ms=10))
+    cluster.link("p3", "p2", delay_ms=200)
+    cluster.link("p3", "p1", delay_ms=200)
+    cluster.invoke("p3", Broadcast(payload))
+    cluster.invoke("p1", Broadcast("refund"))
+    cluster.run(100)
+    assert shown(cluster.trace, "p2") == {"delivered": ["refund"]}
+
+
 def test_a_message_that_waits_for_consensus_is_held_back_until_the_decision():
     cluster = Simulation(group(TotalOrder), network=Network(delay_ms=10))
     cluster.invoke("p1", Broadcast("sale"))
