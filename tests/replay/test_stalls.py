@@ -54,6 +54,7 @@ def test_a_report_names_the_loss_and_shows_only_steps_that_concern_the_stuck_nod
         assert f"Post(number=6) from seq to {stuck} is lost, and seq never sends it again" in text
         assert "most finish from just before this, and none from here" in " ".join(text.split())
         assert "these 2 steps keep repeating" in text
+    assert f"sends Post to {stuck} and others" in " ".join(found.body.split())
     assert healthy not in found.body.partition("gets stuck")[2].partition("\n\n")[0]
     assert found.step().node == stuck
     assert "super().gaps(latest - 1)" in found.body

@@ -204,8 +204,13 @@ class StallStory:
         receivers: dict[str, list[NodeId]] = defaultdict(list)
         is_about_stuck = step.node != stuck and self._stall.concerns(step) and stuck is not None
         for data in step.sends:
-            if not is_about_stuck or data["dst"] == stuck:
-                receivers[kind_of_message(data["msg"])].append(data["dst"])
+            receivers[kind_of_message(data["msg"])].append(data["dst"])
+        if is_about_stuck:
+            receivers = {
+                kind: [stuck, "others"] if {*names} != {stuck} else [stuck]
+                for kind, names in receivers.items()
+                if stuck in names
+            }
         for kind, names in receivers.items():
             yield f"sends {kind} to {join_with_and(list(dict.fromkeys(names)))}"
         lost = lost_fields(step) if is_restart else []
