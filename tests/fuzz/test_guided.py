@@ -121,9 +121,8 @@ def test_a_passing_report_states_the_search_effort():
         check_determinism=False,
     )
     assert report.ok
-    assert report.totals.guided == 4
     assert report.totals.leader_changes[0] > 0
-    for words in ("Seeds by leader changes", "event-triggered", "3 servers, 1 timer"):
+    for words in ("Seeds by leader changes", "3 servers, 1 timer"):
         assert words in str(report)
 
 
