@@ -108,6 +108,7 @@ from clusterlab.check.search.prepared import (
 )
 from clusterlab.check.search.reductions import build_reductions, build_step_table
 from clusterlab.check.search.report import ProgressHook, ProgressReporter, Report
+from clusterlab.check.search.sampling import SampledSearch
 from clusterlab.check.search.symmetry import SymmetryGroups
 from clusterlab.check.search.synchronous import SynchronousSearch, SynchronousTables
 from clusterlab.check.search.tables import CachedTables, ModelRules, Restarts, TransitionTables
@@ -297,7 +298,10 @@ def _explore(model: Model, **options: Any) -> Report:
             "The model checker can't keep `delay_max_ms` together with `clock_ratio`, because its "
             "timers don't drift. Remove `clock_ratio`, or use `fuzz_model`."
         )
-    return with_dict_order_if_needed(partial(_explore_once, model, **options))
+    search = partial(_explore_once, model, **options)
+    if issubclass(options.get("sampler") or Search, SampledSearch):  # it gains nothing by merging
+        return search(keeps_dict_order=True)
+    return with_dict_order_if_needed(search)
 
 
 def _explore_once(

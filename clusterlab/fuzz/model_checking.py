@@ -7,7 +7,8 @@ finishes, but has reached its limit on timers, is repeated with a higher one whi
 
 On reliable or FIFO links, further searches add one crash at a time, up to the number of servers
 that may crash. They have states of their own. Those that try one order of the steps are cheap and
-come first. Those that try all orders come last, and only if the search with one crash finished.
+come first. Those that try all orders come last. On such links, every search submits all operations,
+and none starts if a smaller one hasn't finished.
 
 If those searches don't finish, samples of long runs follow: of a specification's operations among
 random groups of servers (`search/random_groups.py`), and on reliable or FIFO links, with random
@@ -62,11 +63,11 @@ SAMPLED_STEPS_MAX = 25_000
 """The steps in all sampled runs, which are about 2,000 runs of a small quorum protocol."""
 PRIORITY_STEPS, PRIORITY_STEPS_DIVISOR = 50_000, 3
 """Runs with random priorities get one step per state at first, and then one per three states."""
-CALLS_PER_PRIORITY_STEP = 4
-"""Such runs share few steps, and each one also calls handlers for crashes and for dead ends."""
+STEPS_PER_PRIORITY_CALL = 2
+"""A step that calls a handler costs far more than a repeated one, so only half of them may."""
 SAMPLED_MISTAKES = 4
 OPERATIONS = 2
-"""Automatic bounds submit this many operations. On reliable links, the last two submit all."""
+"""If links lose messages, automatic bounds submit only this many operations."""
 AUTOMATIC_BOUNDS = tuple(
     Bounds(clients=clients, timers=timers, crashes=crashes, ticks=0)
     for clients, timers, crashes in ((0, 1, 1), (0, 2, 0), (0, 2, 1), (0, 3, 0), (1, 2, 0))
@@ -222,7 +223,11 @@ def _check_safety(given: Model, model: Model, states_max: int) -> ModelChecks:
     may_rise = not (has_own_bounds or timing_assumption(given.faults))
     queue = list(all_bounds)
     while queue:
-        share, bounds = max(1, states_max // len(queue)), queue.pop(0)
+        bounds = queue.pop(0)
+        if_unfinished = [
+            other for other in queue if model.faults.loses_messages or not _includes(other, bounds)
+        ]
+        share = max(1, states_max // (len(if_unfinished) + 1))
         try:
             report = _search(model, bounds, share)
         except ScenarioError as error:
@@ -241,6 +246,7 @@ def _check_safety(given: Model, model: Model, states_max: int) -> ModelChecks:
         evidence += as_one_model(report)
         if report.verdict != "holds" and bounds in all_bounds:
             unfinished.append(bounds)
+            queue = if_unfinished
         states_max -= min(report.states, share)
         others = [other for other in queue if replace(other, timers=bounds.timers) != bounds]
         if not _has_reached_timers(report, bounds):
@@ -248,13 +254,19 @@ def _check_safety(given: Model, model: Model, states_max: int) -> ModelChecks:
         elif may_rise and others == queue and report.verdict == "holds":
             queue += _with_more_timers(bounds) if report.states < states_max else ()
     checks = ModelChecks(tuple(lines), evidence=evidence)
-    if not any(bounds.crashes for bounds in unfinished):
+    if further and not any(_includes(further[0], bounds) for bounds in unfinished):
         more = _check_more_crashes(model, further, further_states, one_order=False)
         checks = _followed_by(checks, more)
     if unfinished and not (has_own_bounds or model.faults.loses_messages):
         crashes = min(bounds.crashes for bounds in unfinished)
         return checks._replace(not_covered=_unfinished_crashes(crashes))
     return checks
+
+
+def _includes(larger: Bounds, smaller: Bounds) -> bool:
+    """Whether automatic bounds allow every run that others do."""
+    limits = "clients", "timers", "crashes", "detector_mistakes"
+    return all((getattr(larger, name) or 0) >= (getattr(smaller, name) or 0) for name in limits)
 
 
 def _safety_title(model: Model, bounds: Bounds) -> str:
@@ -293,6 +305,8 @@ def _check_loops(given: Model, model: Model, states_max: int) -> ModelChecks:
         evidence += as_one_model(report)
         gaps |= dict.fromkeys(report.undecided)
         states_max -= min(report.states, share)
+        if not number and report.verdict != "holds" and not model.faults.loses_messages:
+            break  # the other bounds include these
     return ModelChecks(tuple(lines), None, tuple(gaps), tuple(evidence))
 
 
@@ -453,7 +467,8 @@ def safety_model(model: Model, servers: Sequence[Node], clients: Sequence[Node])
 
 def _automatic_bounds(model: Model, clients: int) -> list[Bounds]:
     """Return the bounds that fit the number of clients, the operations and the faults."""
-    faults, has_many_operations = model.faults, len(model.invoke) > OPERATIONS
+    faults = model.faults
+    has_many_operations = faults.loses_messages and len(model.invoke) > OPERATIONS
     fitted = [
         replace(
             bounds,
@@ -463,9 +478,6 @@ def _automatic_bounds(model: Model, clients: int) -> list[Bounds]:
         )
         for bounds in (AUTOMATIC_BOUNDS if faults.delay_max_ms is None else SYNCHRONOUS_BOUNDS)
     ]
-    if has_many_operations and not faults.loses_messages:
-        with_crash = [bounds for bounds in fitted if bounds.crashes]
-        fitted += (replace(bounds, operations=None) for bounds in (*with_crash[-1:], fitted[-1]))
     is_counted = faults.keeps_order or faults.delay_max_ms is not None  # by their network model
     if faults.loses_messages and is_counted:
         losses, duplicates = int(allows_losses(faults)), int(allows_duplicates(faults))
@@ -502,7 +514,7 @@ def _search(
 def _explore(
     model: Model, bounds: Bounds, states_max: int, sampler: type[Search] | None = None
 ) -> Report:
-    calls = states_max * (CALLS_PER_PRIORITY_STEP if sampler is RandomPrioritiesSearch else 1)
+    calls = states_max // (STEPS_PER_PRIORITY_CALL if sampler is RandomPrioritiesSearch else 1)
     limit = call_limit(max(HANDLER_CALLS_MIN, calls), bounds.constraint)
     states_max = min(states_max, bounds.states_max or states_max)
     model = replace(model, bounds=replace(bounds, constraint=limit, states_max=states_max))

@@ -50,7 +50,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.files.text import read_text
 from clusterlab.core.naming.lookup import LISTED_NAMES_MAX, check_name
 from clusterlab.core.node import Message, Node, NodeId, message_classes
-from clusterlab.core.node_support.components import script_name
+from clusterlab.core.node_support.components import qualified_name
 from clusterlab.core.result import Result, Violation
 from clusterlab.core.trace import Trace
 from clusterlab.fuzz.shrinker.step_replay import (
@@ -334,7 +334,7 @@ class _ScenarioPlayer:
         matching = self.replayer.undelivered_between(src, dst, kind)
         if not 0 < position <= len(matching):
             envelopes = map(self.replayer.envelope, self.replayer.undelivered())
-            in_flight = [f"{one.src} {one.dst} {script_name(one.msg)}" for one in envelopes]
+            in_flight = [f"{one.src} {one.dst} {qualified_name(one.msg)}" for one in envelopes]
             raise self._error(
                 line_number,
                 f"found {pluralize(len(matching), 'matching message')} in flight from {src} to "
@@ -418,7 +418,7 @@ def _command_lines(
         case "deliver":
             assert message_id is not None
             command = "copy" if move.is_duplicate else "deliver"
-            kind = script_name(replayer.envelope(message_id).msg)
+            kind = qualified_name(replayer.envelope(message_id).msg)
             position = replayer.undelivered_between(move.src, move.node, kind).index(message_id) + 1
             yield f"{command} {move.src} {move.node} {kind}" + (
                 f" {position}" if position > 1 else ""

@@ -7,7 +7,7 @@ Each function raises ScenarioError if there is no such message or timer.
 from clusterlab.core.errors import ScenarioError
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, NodeId
-from clusterlab.core.node_support.components import script_name, script_names
+from clusterlab.core.node_support.components import names_of, qualified_name
 from clusterlab.core.trace_events import AnyEvent
 from clusterlab.sim.event_queue import Scheduled
 from clusterlab.sim.world import World
@@ -33,10 +33,10 @@ def fire(world: World, node: NodeId, timer: str | None = None) -> None:
     check_not_paused(world, node)
     timers = world.queue.timers(world.hosts[node])
     for entry in timers:
-        if timer is None or timer in script_names(entry.payload):
+        if timer is None or timer in names_of(entry.payload):
             world.take(entry)
             return
-    names = ", ".join(script_name(entry.payload) for entry in timers) or "none"
+    names = ", ".join(qualified_name(entry.payload) for entry in timers) or "none"
     raise ScenarioError(
         f"{node} has no {timer or 'timer'} pending. Its pending timers are: {names}."
     )
@@ -57,7 +57,7 @@ def _oldest_message(
         check_name(src, world.hosts)
     if (entry := world.queue.oldest(src, world.hosts[dst], message)) is not None:
         return entry
-    names = ", ".join(f"{m.src}->{m.dst} {script_name(m.msg)}" for m in world.in_flight())
+    names = ", ".join(f"{m.src}->{m.dst} {qualified_name(m.msg)}" for m in world.in_flight())
     raise ScenarioError(
         f"No {message or 'message'} is in flight from {src} to {dst}. The messages in flight are: "
         f"{names or 'none'}."

@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 from clusterlab.core.detectors import DetectorEvent
 from clusterlab.core.history import Invoke
 from clusterlab.core.node import WORLD, Message, NodeId
-from clusterlab.core.node_support.components import script_names
+from clusterlab.core.node_support.components import names_of
 from clusterlab.core.snapshot import InFlight
 from clusterlab.sim.host import Channel, Entry, Host
 
@@ -186,5 +186,5 @@ class EventQueue:
 
 def _is_wanted(msg: Message, wanted: str | Message | None) -> bool:
     if isinstance(wanted, str):
-        return wanted in script_names(msg)
+        return wanted in names_of(msg)
     return wanted is None or wanted == msg

@@ -9,6 +9,8 @@ from clusterlab.check.explore import explore_some_orders
 from clusterlab.check.invariants import broadcast, consensus
 from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.random_priorities import RandomPrioritiesSearch
+from clusterlab.fuzz.fuzzer import run_seed
+from clusterlab.fuzz.guided.seeds import delay_seed
 from clusterlab.fuzz.model_checking import check_models
 from clusterlab.protocols.broadcast import BestEffortBroadcast, ReliableBroadcast
 from clusterlab.protocols.layers import Broadcast, Decide, Deliver, Propose
@@ -148,10 +150,21 @@ def test_every_model_of_a_tuple_is_checked():
         assert checks.lines[-1].startswith("model 2, 3 servers")
 
 
-def test_a_search_with_a_crash_submits_every_operation():
-    lines = check_models([alone(Ranked)], 300).lines
-    assert any(line.startswith("3 servers, 1 crash:") for line in lines)
-    assert any(line.startswith("3 servers, 2 crashes, one order of steps:") for line in lines)
+def test_each_search_submits_every_operation_and_none_follows_a_smaller_unfinished_one():
+    model = alone(Ranked, faults=replace(FAIL_STOP, detector="eventually-perfect"))
+    model = replace(model, properties=[consensus.validity(), consensus.termination()])
+    assert [line.partition(":")[0] for line in check_models([model], 30).lines] == [
+        "3 servers, 2 crashes, one order of steps",
+        "3 servers, 1 crash",
+        "3 servers, 0 crashes",
+        "3 servers, 4 detector mistakes, 3 crashes, random orders of steps",
+        "fair loops, 3 servers, 0 crashes",
+    ]
+
+
+def test_the_fuzzer_tells_the_messages_of_instances_apart():
+    steps = run_seed(total_order(Ranked), seed=delay_seed(1)).abstract_states
+    assert "rounds.Data" in {kind for step in steps for kind in step[1]}
 
 
 class Idle(Node):

@@ -62,21 +62,22 @@ class ComponentTimer(Timer):
     timer: Timer
 
 
-def script_name(m: Message) -> str:
-    """Return what scripts call a message or timer: its class, after any component that it names.
+def qualified_name(m: Message) -> str:
+    """Return the name of a message's or timer's class, after that of any component that it names.
 
     >>> class Retry(Timer): ...
-    >>> script_name(Retry()), script_name(ComponentTimer("raft", Retry()))
+    >>> qualified_name(Retry()), qualified_name(ComponentTimer("raft", Retry()))
     ('Retry', 'raft.Retry')
     """
     if isinstance(m, ToComponent | ComponentTimer):
-        return f"{m.component}.{script_name(m.message if isinstance(m, ToComponent) else m.timer)}"
+        inner = m.message if isinstance(m, ToComponent) else m.timer
+        return f"{m.component}.{qualified_name(inner)}"
     return type(m).__name__
 
 
-def script_names(m: Message) -> tuple[str, ...]:
+def names_of(m: Message) -> tuple[str, ...]:
     """Return all names by which a script may pick a message or timer."""
-    return script_name(m), *class_names(type(m))
+    return qualified_name(m), *class_names(type(m))
 
 
 def component[N](

@@ -11,6 +11,7 @@ from math import inf
 from typing import NamedTuple
 
 from clusterlab.core.node import Message, NodeId
+from clusterlab.core.node_support.components import qualified_name
 from clusterlab.core.roles import LEADER_ROLES
 from clusterlab.core.trace_events import StateData
 from clusterlab.sim.recording import STEPS
@@ -73,12 +74,12 @@ class Observer:
         for seq, kind, node, peer, content in trace.iter_outline(begin):
             if kind == "send":
                 if step is not None:
-                    name = type(content).__name__
+                    name = qualified_name(content)
                     step.sent.append(SentMessage(seq, step.node, peer, name, content))
             elif kind in STEPS:
                 if step is not None:
                     yield self._complete(step)
-                name = kind if kind == "start" else type(content).__name__
+                name = kind if kind == "start" else qualified_name(content)
                 step = ObservedStep(node, peer, name, content if peer else None)
             elif kind == "kill":
                 self._step_down(node)

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from clusterlab.core.faults import DropMessage, Kill, Restart, Schedule
 from clusterlab.core.node import NodeId
+from clusterlab.core.node_support.components import qualified_name
 from clusterlab.core.trace import Trace
 from clusterlab.sim.recording import STEPS
 
@@ -132,7 +133,7 @@ def _broadcasts(trace: Trace, down: Collection[NodeId]) -> Iterator[_Broadcast]:
         for seq in step.sends if step.before_ms <= step.at_ms else ():
             event = trace[seq]
             if event.kind == "send" and event.data["dst"] not in (step.node, *down):
-                by_kind[type(event.data["msg"]).__name__][seq] = event.data["dst"]
+                by_kind[qualified_name(event.data["msg"])][seq] = event.data["dst"]
         yield from (_Broadcast(step, *item) for item in by_kind.items() if len(item[1]) > 1)
 
 
@@ -141,7 +142,7 @@ def _arrival_ms(trace: Trace, message: tuple[NodeId, NodeId, str]) -> float:
     times = (
         event.at_ms
         for event in trace.of("deliver")
-        if (event.data["src"], event.node, type(event.data["msg"]).__name__) == message
+        if (event.data["src"], event.node, qualified_name(event.data["msg"])) == message
     )
     return max(times, default=inf)
 
@@ -154,7 +155,7 @@ def _steps(trace: Trace) -> list[_Step]:
         node = event.node or ""
         if event.kind in STEPS:
             handled = dict(event.data).get("msg") or dict(event.data).get("timer")
-            kind = "start" if event.kind == "start" else type(handled).__name__
+            kind = "start" if event.kind == "start" else qualified_name(handled)
             before_ms = (previous_ms.get(node, 0.0) + event.at_ms) / 2
             if previous_ms.get(node) == event.at_ms:
                 before_ms += INSTANT_MS

@@ -31,7 +31,7 @@ from clusterlab.core.errors import NodeError, ScenarioError
 from clusterlab.core.faults import CorruptDisk, Kill, Restart, Skew
 from clusterlab.core.network import Network
 from clusterlab.core.node import WORLD, Env, Message, Node, NodeId, Timer
-from clusterlab.core.node_support.components import script_names
+from clusterlab.core.node_support.components import names_of
 from clusterlab.core.result import Violation
 from clusterlab.core.trace import Trace
 from clusterlab.core.trace_events import AnyEvent, SendEvent, fault_of
@@ -433,7 +433,7 @@ class StepReplayer(Observer):
 
 def scenario_names(message: Message) -> tuple[str, ...]:
     """The names by which a scenario may refer to a message or timer, even an old scenario."""
-    return (*script_names(message), *former_names(type(message)))
+    return (*names_of(message), *former_names(type(message)))
 
 
 def _pending_timer(host: Host, requested: Message | None) -> Timer | None:

@@ -21,7 +21,7 @@ from clusterlab.core.faults import DropMessage, DuplicateMessage, Kill, Restart
 from clusterlab.core.history import Invoke
 from clusterlab.core.naming.lookup import check_name
 from clusterlab.core.node import WORLD, Message, Node, NodeId
-from clusterlab.core.node_support.components import classes_in, script_name, script_names
+from clusterlab.core.node_support.components import classes_in, names_of, qualified_name
 from clusterlab.core.roster import check_detector
 from clusterlab.core.spec import KeyValue, Put
 from clusterlab.fuzz.monitor import PropertyMonitor, ViolationError
@@ -438,12 +438,12 @@ class NetworkGame(Game[Move]):
     def _oldest(self, src: NodeId | None, dst: NodeId, kind: str | None) -> int:
         options = self.timers if src is None else self.messages
         for pending in options:
-            matches = kind in (None, *script_names(pending.payload))
+            matches = kind in (None, *names_of(pending.payload))
             if matches and (pending.src, pending.dst) == (src, dst):
                 return pending.number
         wanted = f"timer at {dst}" if src is None else f"message from {src} to {dst}"
         available = ", ".join(
-            f"{script_name(p.payload)} {f'from {p.src} to' if p.src else 'at'} {p.dst}"
+            f"{qualified_name(p.payload)} {f'from {p.src} to' if p.src else 'at'} {p.dst}"
             for p in options[:10]
         )
         raise ScenarioError(
