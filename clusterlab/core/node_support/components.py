@@ -62,7 +62,7 @@ class ComponentTimer(Timer):
     timer: Timer
 
 
-def qualified_name(m: Message) -> str:
+def qualified_name(m: object) -> str:
     """Return the name of a message's or timer's class, after that of any component that it names.
 
     >>> class Retry(Timer): ...
