@@ -187,3 +187,21 @@ def test_the_assumptions_do_not_cover_the_moves_that_come_before_a_search():
     assert report.assumptions.endswith(
         "perfect failure detector, from the end of the moves in `after`"
     )
+
+
+class TakesTheFirst(Ranked):
+    heard: dict = volatile({})
+
+    def on_propose(self, src, m):
+        self.trigger(Broadcast(m.value), to=self.below)
+
+    def on_deliver(self, src, m):
+        self.heard[m.sender] = m.payload
+        if len(self.heard) == len(self.members):
+            self.trigger(Decide(next(iter(self.heard.values()))))
+
+
+def test_a_sample_tells_apart_states_that_differ_only_in_the_order_of_a_dict():
+    report = sample(alone(TakesTheFirst), 500)
+    assert report.property == "Agreement"
+    assert not replay(report.trace, report.nodes).disagreements
