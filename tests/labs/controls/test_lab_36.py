@@ -12,7 +12,14 @@ from clusterlab.course.lab_36_broadcast import exercises, puzzles
 from clusterlab.course.lab_36_broadcast.answers import RIGHT
 from clusterlab.course.lab_36_broadcast.hash_order import check_hash_order
 from clusterlab.course.lab_36_broadcast.runs import Scenario, ScenarioCheck, random_scenarios
-from clusterlab.course.lab_36_broadcast.shop import OFFICES, Refund, Sale, offices, print_layers
+from clusterlab.course.lab_36_broadcast.shop import (
+    OFFICES,
+    Refund,
+    Sale,
+    offices,
+    print_layers,
+    running,
+)
 from clusterlab.notebook.questions import find_question
 from clusterlab.protocols.broadcast import (
     BestEffortBroadcast,
@@ -307,11 +314,12 @@ def test_a_puzzle_without_crashes_lists_no_relays():
     assert [one.says for one in game.messages] == ["sale to Ada"] * 2 + ["refund"] * 3
 
 
-def test_two_offices_sell_the_seat_even_if_the_learner_has_crashed_the_third():
-    changes = {"watch(cluster)": 'cluster.kill("west")'}
-    lab = run_cells("36", "class Stack(", '("Ada", "Bob")', changes=changes)
-    assert lab.cluster.health("east") == lab.cluster.health("north") == "up"
-    assert {*lab.cluster.state("east")["orders"]} == {Sale("Ada"), Sale("Bob")}
+@pytest.mark.parametrize("fault", ['kill("west")', 'isolate("west")'])
+def test_two_offices_sell_the_seat_even_if_the_learner_has_already_injected_a_fault(fault):
+    changes = {'watch(cluster, slow="hold-back")': f"cluster.{fault}"}
+    cluster = run_cells("36", "class Stack(", '("Ada", "Bob")', changes=changes).cluster
+    sold = [{*cluster.state(office)["orders"]} for office in running(cluster)]
+    assert sold == [{Sale("Ada"), Sale("Bob")}] * 2
 
 
 def _refund_wins_the_round(run):
