@@ -48,7 +48,9 @@ def _hold_words(trace: Trace, deliveries: Deliveries, delivery: Handover) -> tup
     if outcome := _outcome_before(deliveries, delivery):
         return duration, f"until {outcome.layer} handed up {name_of_class(outcome.message)}"
     inner = unwrapped(step.data["msg"])
-    if not layers_of(inner)[1:] and (payload := deliveries.arrivals.get(step.seq)):
+    payload = deliveries.arrivals.get(step.seq)
+    released = (one.label for one in deliveries.by_step.get(step.seq, ()))
+    if payload and (not layers_of(inner)[1:] or payload in released):
         return duration, f"until “{payload}” arrived"
     if isinstance(inner, Message) and content_label(inner) != delivery.label:
         name = name_of_class(inner)

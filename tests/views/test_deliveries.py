@@ -57,6 +57,22 @@ class Noting(Node):
             self.note("DELIVER", self.pending.pop(self.count))
 
 
+class Seq(Message):
+    number: int
+    payload: str
+
+
+class Sequencing(Noting):
+    """Its message carries a payload, but its name doesn't say so."""
+
+    def on_broadcast(self, src, m):
+        self.sent += 1
+        self.broadcast(Seq(self.sent, m.payload), self.members)
+
+    def on_seq(self, src, m):
+        self.on_post(src, Post(m.payload, m.number))
+
+
 def packing(pack, unpack=tuple):
     """Return a FIFO layer that numbers each payload with `pack(number, payload)`."""
 
@@ -117,7 +133,7 @@ def captions(trace):
     return [chapter.text for chapter in automatic_chapters(trace)]
 
 
-@pytest.mark.parametrize("node_class", [Fifo, Noting])
+@pytest.mark.parametrize("node_class", [Fifo, Noting, Sequencing])
 def test_a_node_shows_what_it_holds_back_until_it_delivers_it(node_class):
     cluster = overtaken(node_class)
     assert shown(cluster.trace, "p2") == {"delivered": ["sale", "refund"]}
