@@ -100,6 +100,7 @@ from clusterlab.check.search.inboxes import NETWORK_MODELS
 from clusterlab.check.search.longest_run import duration_bound_ms
 from clusterlab.check.search.moves import ImpossibleMoveError, Move
 from clusterlab.check.search.node_steps import BoundedClock, StepTable
+from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.prepared import (
     PreparedSearch,
     PreparedState,
@@ -336,8 +337,8 @@ def _explore_once(
     else:
         tables = SynchronousTables(step_table, rules, budgets, ghosts, delay_max_ms)
         search_class = SynchronousSearch
-    if sampler is not None:
-        search_class = sampler
+    search_class = sampler or search_class
+    if search_class is OneOrderSearch:
         tables.rules = rules._replace(crashes_lose_messages=False)  # they multiply the states too
     requests = _client_requests(step_table, invoke)
     evaluator = PropertyEvaluator(

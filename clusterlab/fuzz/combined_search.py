@@ -110,7 +110,7 @@ def deep_search(
     every step of one order of events, and in all orders if the model is small enough. While its
     budget of states lasts, it raises the limit on timers, up to 12. If a search doesn't finish, it
     skips the larger ones, and samples long runs with **random orders of steps**, which combine
-    crashes, late messages and a failure detector's mistakes.
+    crashes, the messages that they delay or lose, and a failure detector's mistakes.
 
     By default, `clusterlab check` ends after 20 random runs if the model checker can try every run
     in 20,000 states (10,000 with a bound on delay), whatever the `Bounds` are. For that, the

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from clusterlab import Bounds, Faults, Model, Node, always, component, components, explore, volatile
-from clusterlab.check.explore import explore_some_orders
+from clusterlab.check.explore import call_limit, explore_some_orders
 from clusterlab.check.invariants import broadcast, consensus
 from clusterlab.check.search.one_order import OneOrderSearch
 from clusterlab.check.search.random_priorities import RandomPrioritiesSearch
@@ -205,3 +205,23 @@ def test_a_sample_tells_apart_states_that_differ_only_in_the_order_of_a_dict():
     report = sample(alone(TakesTheFirst), 500)
     assert report.property == "Agreement"
     assert not replay(report.trace, report.nodes).disagreements
+
+
+def test_a_crash_can_lose_the_messages_of_a_finished_step():
+    """A sender's own copy arrives in a later step, so no crash during a step has this effect."""
+    model = Model(
+        [BestEffortBroadcast(name, members=NAMES) for name in NAMES],
+        invoke=[("p1", Broadcast("x"))],
+        properties=broadcast.uniform_agreement(),
+        faults=replace(FAIL_STOP, detector=None),
+    )
+    report = sample(model, 1_000, crashes=1)
+    assert report.property == "UniformAgreement"
+    assert not replay(report.trace, report.nodes).disagreements
+    assert "drop" in [move.kind for move in report.path]
+
+
+def test_a_sample_that_runs_out_of_handler_calls_still_counts():
+    report = sample(total_order(Ranked), 10_000, crashes=1, constraint=call_limit(100))
+    assert report.verdict == "not finished"
+    assert 10 < report.states < 1_000

@@ -6,7 +6,8 @@ while a whole conversation overtakes it (Yuan, Yang and Gu, "Partial Order Aware
 Sampling", 2018).
 
 Each run has **victims**, whose messages arrive last on some links. A victim crashes after a step
-that others could notice, and they then hear of its crash and from it in either order.
+that others could notice, and they then hear of its crash and from it in either order, or
+lose some of its messages.
 
 Most runs start where an earlier one first brought a node into some state, so that a rare situation
 gets as many tries as a common one.
@@ -27,6 +28,8 @@ CRASH_RATES = (0.5, 0.3, 0.1)
 """The choices for the chance that a victim crashes at a step that sends or hands up something."""
 INTERRUPTED_SHARE = 0.3
 """The share of crashes that come partway through that step."""
+LOSS_RATES = (0.0, 0.5, 1.0)
+"""The choices for the chance that a message is lost if its sender is down when its turn comes."""
 RESTART_RATE = 0.2
 MISTAKE_RATES = (0.0, 0.05, 0.3)
 SLOW_LINK_SHARES = (0.5, 1.0)
@@ -37,7 +40,7 @@ DETECTION_PRIORITIES = (-3, 4)
 
 
 class RandomPrioritiesSearch(SampledSearch):
-    """Samples runs in which no message is lost or duplicated."""
+    """Samples runs in which only a crash loses messages, and none is duplicated."""
 
     @cached_property
     def _seen(self) -> set[tuple[int, int]]:
@@ -62,6 +65,7 @@ class RandomPrioritiesSearch(SampledSearch):
         self._crash_rates = {victim: random.choice(CRASH_RATES) for victim in victims}
         self._slow_senders = {self.tables.step_table.ids[victim] for victim in victims}
         self._mistake_rate = random.choice(MISTAKE_RATES)
+        self._loss_rate = random.choice(LOSS_RATES)
         self._slow_link_share = random.choice(SLOW_LINK_SHARES)
         self._link_weight = random.choice(LINK_WEIGHTS)
         self._priorities: dict[Hashable, float] = {}
@@ -87,7 +91,7 @@ class RandomPrioritiesSearch(SampledSearch):
         outcomes = self._crash_or_restart(fields)
         if not outcomes and (step := self._next_step(fields)):
             self._priorities.pop((step.node, step.trigger), None)
-            outcomes = self._outcomes_of(step, fields)
+            outcomes = self._losses_of(step, fields) or self._outcomes_of(step, fields)
         elif not outcomes and self._crash_rates:  # some algorithms do nothing until a node crashes
             victim, _ = self._crash_rates.popitem()
             outcomes = self.tables.successors_by_fault(fields, victim)
@@ -107,6 +111,18 @@ class RandomPrioritiesSearch(SampledSearch):
         if mistakes and self._random.random() < self._mistake_rate:
             return self._random.choice(mistakes)
         return max(steps, key=self._priority, default=None)
+
+    def _losses_of(self, step: PendingStep, fields: Fields) -> list[tuple[Move, int]]:
+        """Decide whether a crashed sender's message is lost instead of delivered."""
+        if not step.is_in_inbox or self._random.random() >= self._loss_rate:
+            return []
+        assert isinstance(step.trigger, int)
+        src, dst, _ = self.tables.step_table.messages[step.trigger]
+        return [
+            (move, self.tables.pack(fields) + delta)
+            for move, delta in self.tables.crash_losses(fields)
+            if (move.src, move.node) == (src, dst)
+        ]
 
     def _outcomes_of(self, step: PendingStep, fields: Fields) -> list[tuple[Move, int]]:
         """Take a step, and decide whether its node crashes during it or right after it."""

@@ -5,12 +5,14 @@ Their counterexamples are real, but they prove nothing.
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from random import Random
 
 from clusterlab.check.search.moves import Move
 from clusterlab.check.search.report import Report
 from clusterlab.check.search.rows import Fields
 from clusterlab.check.search.synchronous import SynchronousSearch
+from clusterlab.core.errors import LimitReached
 
 RUN_STEPS_MAX = 200
 
@@ -31,6 +33,12 @@ class SampledSearch(SynchronousSearch, ABC):
         if isinstance(starts, Report):
             return starts
         self._random = Random(0)
+        with suppress(LimitReached):  # a limit on handler calls only makes the sample smaller
+            if (report := self._sample(starts)) is not None:
+                return report
+        return self._report("not finished", explanation="only a sample of the runs was tried")
+
+    def _sample(self, starts: Sequence[int]) -> Report | None:
         steps = 0
         while steps < self.limits.states:
             self._next: int | None = self._start_run(starts)
@@ -43,7 +51,7 @@ class SampledSearch(SynchronousSearch, ABC):
                 if result is not None:
                     _, move, violation = result
                     return self._violation_report(state, violation, move)
-        return self._report("not finished", explanation="only a sample of the runs was tried")
+        return None
 
     def _successors(self, fields: Fields) -> Iterable[tuple[Move, int]]:
         if (chosen := self._choose(fields)) is None:
