@@ -20,9 +20,11 @@ from clusterlab.fuzz.guided.search import (
     may_crash_in_steps,
     may_hand_over,
     may_lose_minority,
+    may_misjudge,
     may_outlast_restart,
     may_stall,
     may_stall_broadcasts,
+    mistake_seeds,
     progress_seeds,
     restart_seeds,
     situation_seeds,
@@ -52,6 +54,8 @@ PROGRESS_SHARE = 0.05
 """The share for quiet runs and lasting faults, likewise."""
 MAJORITIES_SHARE = 0.025
 """The share for runs that leave a bare majority, likewise."""
+MISTAKES_SHARE, MISTAKES_FACTOR = 0.1, 5
+"""The share for a detector's mistakes, likewise, and how many times as many runs they get."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
 """More workers would ask for a seed before the runs that it depends on have finished."""
@@ -109,8 +113,11 @@ def deep_search(
     On reliable or FIFO links, the model checker tries as many crashes as `crashable` allows: at
     every step of one order of events, and in all orders if the model is small enough. While its
     budget of states lasts, it raises the limit on timers, up to 12. If a search doesn't finish, it
-    skips the larger ones, and samples long runs with **random orders of steps**, which combine
-    crashes, the messages that they delay or lose, and a failure detector's mistakes.
+    skips the larger ones, and samples long runs with **random orders of steps**, in which a crashed
+    server's last messages arrive late or never.
+
+    If a failure detector can be wrong, five times as many random runs come before the model
+    checker, because a bug may need several changes of leader at just the right moments.
 
     By default, `clusterlab check` ends after 20 random runs if the model checker can try every run
     in 20,000 states (10,000 with a bound on delay), whatever the `Bounds` are. For that, the
@@ -191,11 +198,11 @@ def _search(
     report = run(seeds, builder, record_result=record_result, check_determinism=check_determinism)
     passed: list[SeedResult] = []
 
-    def run_more(choose_seeds: _SeedChooser, share: float, divisor: int = 2) -> list[SeedResult]:
-        """Run `runs // divisor` seeds of another kind. Return their results if they all pass."""
+    def run_more(choose_seeds: _SeedChooser, share: float, factor: float = 0.5) -> list[SeedResult]:
+        """Run `factor * runs` seeds of another kind. Return their results if they all pass."""
         nonlocal report
         results: list[SeedResult] = []
-        count, limit_s = runs and runs // divisor, seconds * share
+        count, limit_s = runs and int(factor * runs), seconds * share
         done = report.seeds + len(passed)
         phase = ReportBuilder(count, limit_s, given, _counting_all(progress, done, total))
         chosen = choose_seeds(given, count, limit_s, first_seed)
@@ -225,7 +232,9 @@ def _search(
     if shares.progress and not _is_over(report):
         report.progress_runs = len(run_more(progress_seeds, shares.progress))
     if shares.majorities and not _is_over(report):
-        report.majority_runs = len(run_more(majority_seeds, shares.majorities, divisor=4))
+        report.majority_runs = len(run_more(majority_seeds, shares.majorities, factor=0.25))
+    if shares.mistakes and not _is_over(report):
+        report.mistake_runs = len(run_more(mistake_seeds, shares.mistakes, MISTAKES_FACTOR))
     checks_first = model_check and not any(map(_is_slow_to_explore, given))
     unexplored = check(report) if checks_first and not _is_over(report) else ()
     if shares.broadcasts and not _is_over(report):
@@ -293,12 +302,14 @@ class _Shares(NamedTuple):
     crashes: float
     progress: float
     majorities: float
+    mistakes: float
     loops: float
 
     def total_runs(self, runs: int) -> int:
         """Return the number of runs in the first phase and in those that count their runs."""
-        halves = self._replace(majorities=0, loops=0)
+        halves = self._replace(majorities=0, mistakes=0, loops=0)
         further = sum(runs // 2 for share in halves if share)
+        further += MISTAKES_FACTOR * runs if self.mistakes else 0
         return runs + further + (runs // 4 if self.majorities else 0)
 
 
@@ -317,6 +328,7 @@ def _further_shares(models: Sequence[Model]) -> _Shares:
         CRASHES_SHARE if any(map(may_crash_in_steps, models)) else 0.0,
         PROGRESS_SHARE if any(map(may_stall, models)) else 0.0,
         MAJORITIES_SHARE if any(map(may_lose_minority, models)) else 0.0,
+        MISTAKES_SHARE if any(map(may_misjudge, models)) else 0.0,
         LOOPS_SHARE if any(map(may_loop, models)) else 0.0,
     )
 

@@ -65,7 +65,6 @@ PRIORITY_STEPS, PRIORITY_STEPS_DIVISOR = 50_000, 3
 """Runs with random priorities get one step per state at first, and then one per three states."""
 STEPS_PER_PRIORITY_CALL = 2
 """A step that calls a handler costs far more than a repeated one, so only half of them may."""
-SAMPLED_MISTAKES = 4
 OPERATIONS = 2
 """If links lose messages, automatic bounds submit only this many operations."""
 AUTOMATIC_BOUNDS = tuple(
@@ -125,7 +124,7 @@ def _check_model(given: Model, states_max: int) -> ModelChecks:
         liveness = [prop for prop in given.properties if prop.kind == "eventually"]
         model = replace(model, properties=(*model.properties, *liveness))
     checks = _check_safety(given, model, states_max)
-    has_unsearched_orders = bool(checks.not_covered) or _has_crashes_with_mistakes(given)
+    has_unsearched_orders = bool(checks.not_covered)
     if checks.counterexample is None and _has_unfinished_operations(given, model, checks):
         checks = _followed_by(checks, _sample_operations(model, states_max))
     if checks.counterexample is None and has_unsearched_orders:
@@ -152,23 +151,12 @@ def _has_unfinished_operations(given: Model, model: Model, checks: ModelChecks) 
     return faults.loses_messages or any(each.extent != "complete" for each in checks.evidence)
 
 
-def _has_crashes_with_mistakes(model: Model) -> bool:
-    """Whether runs on reliable links may have both, which the automatic bounds never combine."""
-    faults = model.faults
-    has_both = can_be_wrong(faults.detector) and faults.failures != "none"
-    return has_both and not faults.loses_messages and model.bounds == Bounds()
-
-
 def _sample_priorities(given: Model, model: Model, states_max: int) -> ModelChecks:
-    """Look for a violation in long runs with all operations, and with every kind of fault."""
+    """Look for a violation in long runs with all operations and crashes."""
     faults = model.faults
     if faults.delay_max_ms is not None:
         return ModelChecks()
-    bounds = Bounds(
-        timers=TIMERS_MAX,
-        crashes=_crashes_max(faults, model.servers()),
-        detector_mistakes=SAMPLED_MISTAKES if can_be_wrong(faults.detector) else 0,
-    )
+    bounds = Bounds(timers=TIMERS_MAX, crashes=_crashes_max(faults, model.servers()))
     bounds = _within_assumptions(bounds, given.faults)
     title = f"{_title(len(model.servers()), replace(bounds, timers=None))}, random orders of steps"
     steps = max(min(states_max, PRIORITY_STEPS), states_max // PRIORITY_STEPS_DIVISOR)

@@ -155,6 +155,8 @@ class FuzzReport(Result):
     """:meta private:"""
     majority_runs: int = field(default=0, repr=False, kw_only=True)
     """:meta private:"""
+    mistake_runs: int = field(default=0, repr=False, kw_only=True)
+    """:meta private:"""
     not_covered: tuple[str, ...] = field(default=(), repr=False, kw_only=True)
     """:meta private:"""
     evidence: tuple[Evidence, ...] = field(default=(), repr=False, kw_only=True)
@@ -438,6 +440,9 @@ class FuzzReport(Result):
         if self.majority_runs:
             runs = pluralize(self.majority_runs, "more run")
             lines.append(f"Bare majorities: {runs} with diverged servers found no violation.")
+        if self.mistake_runs:
+            runs = pluralize(self.mistake_runs, "more run", commas=True)
+            lines.append(f"Detector mistakes: {runs} with random faults found no violation.")
         if self._variant_runs:
             runs = pluralize(self._variant_runs, "more run")
             lines.append(f"Variants of the cluster and its network: {runs} found no violation.")
@@ -607,7 +612,7 @@ def without_statistics(report: FuzzReport) -> str:
 
 def _run_count(report: FuzzReport) -> int:
     further = report.situation_runs, report.broadcast_runs, report.restart_runs, report.crash_runs
-    aimed = report.progress_runs, report.majority_runs, report.handover_runs
+    aimed = report.progress_runs, report.majority_runs, report.handover_runs, report.mistake_runs
     return report.seeds + sum(further) + sum(aimed)
 
 

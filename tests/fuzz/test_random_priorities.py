@@ -4,7 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-from clusterlab import Bounds, Faults, Model, Node, always, component, components, explore, volatile
+from clusterlab import (
+    Bounds,
+    Faults,
+    Model,
+    Node,
+    always,
+    component,
+    components,
+    deep_search,
+    explore,
+    volatile,
+)
 from clusterlab.check.explore import call_limit, explore_some_orders
 from clusterlab.check.invariants import broadcast, consensus
 from clusterlab.check.search.one_order import OneOrderSearch
@@ -121,10 +132,12 @@ def test_a_correct_algorithm_passes_the_same_runs_without_a_claim_to_be_complete
     assert (report.verdict, report.violation) == ("not finished", None)
 
 
-def test_a_detector_errs_only_within_the_bounds():
-    model = alone(Ranked, faults=replace(FAIL_STOP, detector="eventually-perfect"))
-    assert sample(model, 1_000, crashes=1).violation is None
-    assert sample(model, 1_000, crashes=1, detector_mistakes=2).property == "Agreement"
+def test_a_detector_that_errs_gets_five_times_as_many_runs():
+    faults = replace(FAIL_STOP, detector="eventually-perfect", failures="none")
+    model = replace(alone(Ranked, faults=faults), properties=consensus.validity())
+    report = deep_search(model, runs=2, model_check=False)
+    assert report.mistake_runs == 10
+    assert str(report).startswith("Safety HELD in 13 runs")  # one has a partial broadcast
 
 
 @pytest.mark.long
@@ -157,7 +170,7 @@ def test_each_search_submits_every_operation_and_none_follows_a_smaller_unfinish
         "3 servers, 2 crashes, one order of steps",
         "3 servers, 1 crash",
         "3 servers, 0 crashes",
-        "3 servers, 4 detector mistakes, 3 crashes, random orders of steps",
+        "3 servers, 3 crashes, random orders of steps",
         "fair loops, 3 servers, 0 crashes",
     ]
 

@@ -1,4 +1,4 @@
-"""A search that samples long runs on reliable links, with crashes and a detector's mistakes.
+"""A search that samples long runs on reliable links, with crashes.
 
 In a stack of layers, a breadth-first search spends its states on the first few deliveries. Here,
 each pending step gets a random priority, and the highest goes first, so that one message can wait
@@ -6,8 +6,8 @@ while a whole conversation overtakes it (Yuan, Yang and Gu, "Partial Order Aware
 Sampling", 2018).
 
 Each run has **victims**, whose messages arrive last on some links. A victim crashes after a step
-that others could notice, and they then hear of its crash and from it in either order, or
-lose some of its messages.
+that others could notice, and they then hear of its crash and from it in either order, or lose some
+of its messages.
 
 Most runs start where an earlier one first brought a node into some state, so that a rare situation
 gets as many tries as a common one.
@@ -31,7 +31,6 @@ INTERRUPTED_SHARE = 0.3
 LOSS_RATES = (0.0, 0.5, 1.0)
 """The choices for the chance that a message is lost if its sender is down when its turn comes."""
 RESTART_RATE = 0.2
-MISTAKE_RATES = (0.0, 0.05, 0.3)
 SLOW_LINK_SHARES = (0.5, 1.0)
 LINK_WEIGHTS = (0.0, 0.8)
 """The choices for how much of a message's priority it shares with the others on its link."""
@@ -64,7 +63,6 @@ class RandomPrioritiesSearch(SampledSearch):
         victims = [running.pop(self._early_index(running)) for _ in range(count)]
         self._crash_rates = {victim: random.choice(CRASH_RATES) for victim in victims}
         self._slow_senders = {self.tables.step_table.ids[victim] for victim in victims}
-        self._mistake_rate = random.choice(MISTAKE_RATES)
         self._loss_rate = random.choice(LOSS_RATES)
         self._slow_link_share = random.choice(SLOW_LINK_SHARES)
         self._link_weight = random.choice(LINK_WEIGHTS)
@@ -89,7 +87,8 @@ class RandomPrioritiesSearch(SampledSearch):
             self._seen.update(local_states)
             self._firsts.append(self.tables.pack(fields))
         outcomes = self._crash_or_restart(fields)
-        if not outcomes and (step := self._next_step(fields)):
+        pending = self.tables.pending_steps(fields)
+        if not outcomes and (step := max(pending, key=self._priority, default=None)):
             self._priorities.pop((step.node, step.trigger), None)
             outcomes = self._losses_of(step, fields) or self._outcomes_of(step, fields)
         elif not outcomes and self._crash_rates:  # some algorithms do nothing until a node crashes
@@ -103,14 +102,6 @@ class RandomPrioritiesSearch(SampledSearch):
             down = self._servers(fields, up=False)
             node = self._random.choice(down) if down else None
         return [] if node is None else self.tables.successors_by_fault(fields, node)
-
-    def _next_step(self, fields: Fields) -> PendingStep | None:
-        mistakes, steps = list[PendingStep](), list[PendingStep]()
-        for step in self.tables.pending_steps(fields):
-            (mistakes if "detector_mistakes" in step.costs else steps).append(step)
-        if mistakes and self._random.random() < self._mistake_rate:
-            return self._random.choice(mistakes)
-        return max(steps, key=self._priority, default=None)
 
     def _losses_of(self, step: PendingStep, fields: Fields) -> list[tuple[Move, int]]:
         """Decide whether a crashed sender's message is lost instead of delivered."""

@@ -15,6 +15,7 @@ from random import Random
 
 from clusterlab.check.model.model import Model
 from clusterlab.check.replica_notes import has_replica_state
+from clusterlab.core.detectors import can_be_wrong
 from clusterlab.core.faults import HoldMessage, Link, ReleaseMessage, Restart
 from clusterlab.fuzz.guided.bare_majorities import changes_membership
 from clusterlab.fuzz.guided.seeds import (
@@ -269,6 +270,19 @@ def majority_seeds(
     first_root = Random(f"majorities {first_seed}").randrange(BRANCH_BASE)
     seeds = map(majority_seed, count(first_root))
     return _suitable_seeds(seeds, models, may_lose_minority, _run_numbers(runs, seconds))
+
+
+def may_misjudge(model: Model) -> bool:
+    """Whether a model's failure detector makes mistakes."""
+    return can_be_wrong(model.faults.detector)
+
+
+def mistake_seeds(
+    models: Sequence[Model], runs: int | None, seconds: float, first_seed: int = 0
+) -> Iterator[int]:
+    """Yield more random seeds for a detector that errs. The limits are those of `GuidedSeeds`."""
+    seeds = count(Random(f"mistakes {first_seed}").randrange(BRANCH_BASE))
+    return _suitable_seeds(seeds, models, may_misjudge, _run_numbers(runs, seconds))
 
 
 def _seed_for(index: int, model_count: int, seed_of: Callable[[int], int], random: Random) -> int:
