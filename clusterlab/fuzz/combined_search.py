@@ -54,7 +54,7 @@ PROGRESS_SHARE = 0.05
 """The share for quiet runs and lasting faults, likewise."""
 MAJORITIES_SHARE = 0.025
 """The share for runs that leave a bare majority, likewise."""
-MISTAKES_SHARE, MISTAKES_FACTOR = 0.1, 5
+MISTAKES_SHARE, MISTAKES_FACTOR = 0.1, 10
 """The share for a detector's mistakes, likewise, and how many times as many runs they get."""
 RUNS_PER_PREPARED_STATE, PREPARED_MAX = 15, 100
 WORKERS_MAX = (FEEDBACK_LAG - 1) // TASKS_PER_WORKER
@@ -116,7 +116,7 @@ def deep_search(
     skips the larger ones, and samples long runs with **random orders of steps**, in which a crashed
     server's last messages arrive late or never.
 
-    If a failure detector can be wrong, five times as many random runs come before the model
+    If a failure detector can be wrong, ten times as many random runs come before the model
     checker, because a bug may need several changes of leader at just the right moments.
 
     By default, `clusterlab check` ends after 20 random runs if the model checker can try every run

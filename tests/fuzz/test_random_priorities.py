@@ -132,12 +132,12 @@ def test_a_correct_algorithm_passes_the_same_runs_without_a_claim_to_be_complete
     assert (report.verdict, report.violation) == ("not finished", None)
 
 
-def test_a_detector_that_errs_gets_five_times_as_many_runs():
+def test_a_detector_that_errs_gets_ten_times_as_many_runs():
     faults = replace(FAIL_STOP, detector="eventually-perfect", failures="none")
     model = replace(alone(Ranked, faults=faults), properties=consensus.validity())
     report = deep_search(model, runs=2, model_check=False)
-    assert report.mistake_runs == 10
-    assert str(report).startswith("Safety HELD in 13 runs")  # one has a partial broadcast
+    assert report.mistake_runs == 20
+    assert str(report).startswith("Safety HELD in 23 runs")  # one has a partial broadcast
 
 
 @pytest.mark.long
@@ -238,3 +238,34 @@ def test_a_sample_that_runs_out_of_handler_calls_still_counts():
     report = sample(total_order(Ranked), 10_000, crashes=1, constraint=call_limit(100))
     assert report.verdict == "not finished"
     assert 10 < report.states < 1_000
+
+
+class TwoCopies(Node):
+    """Delivers a message once two servers have relayed it, which is no majority of five."""
+
+    members: tuple
+    below: BestEffortBroadcast = component(BestEffortBroadcast)
+    has_relayed: bool = volatile(False)
+    copies: int = volatile(0)
+
+    def on_broadcast(self, src, m):
+        if not self.has_relayed:
+            self.has_relayed = True
+            self.trigger(Broadcast(m.payload), to=self.below)
+
+    def on_deliver(self, src, m):
+        self.on_broadcast(src, m)
+        self.copies += 1
+        if self.copies == 2:
+            self.trigger(Deliver("p1", m.payload))
+
+
+def test_victims_talk_among_themselves_before_they_crash():
+    names = (*NAMES, "p4", "p5")
+    model = Model(
+        [TwoCopies(name, members=names) for name in names],
+        invoke=[("p1", Broadcast("x"))],
+        properties=broadcast.uniform_agreement(),
+        faults=Faults(links="reliable", failures="crash-stop", crashable=2),
+    )
+    assert sample(model, 30_000, crashes=2).property == "UniformAgreement"

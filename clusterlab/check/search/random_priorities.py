@@ -5,9 +5,9 @@ each pending step gets a random priority, and the highest goes first, so that on
 while a whole conversation overtakes it (Yuan, Yang and Gu, "Partial Order Aware Concurrency
 Sampling", 2018).
 
-Each run has **victims**, whose messages arrive last on some links. A victim crashes after a step
-that others could notice, and they then hear of its crash and from it in either order, or lose some
-of its messages.
+Each run has **victims**, whose messages to the other servers arrive last on some links. A victim
+crashes after a step that others could notice. They then hear of its crash and from it in either
+order, or some of its messages are lost.
 
 Most runs start where an earlier one first brought a node into some state, so that a rare situation
 gets as many tries as a common one.
@@ -62,7 +62,7 @@ class RandomPrioritiesSearch(SampledSearch):
         count = min(random.choice(VICTIM_COUNTS), len(running))
         victims = [running.pop(self._early_index(running)) for _ in range(count)]
         self._crash_rates = {victim: random.choice(CRASH_RATES) for victim in victims}
-        self._slow_senders = {self.tables.step_table.ids[victim] for victim in victims}
+        self._victims = {self.tables.step_table.ids[victim] for victim in victims}
         self._loss_rate = random.choice(LOSS_RATES)
         self._slow_link_share = random.choice(SLOW_LINK_SHARES)
         self._link_weight = random.choice(LINK_WEIGHTS)
@@ -146,7 +146,7 @@ class RandomPrioritiesSearch(SampledSearch):
         if isinstance(msg, DetectorEvent):
             return random.uniform(*DETECTION_PRIORITIES)
         if (src, dst) not in self._priorities:
-            is_victims = src != dst and src in self._slow_senders
-            is_slow = is_victims and random.random() < self._slow_link_share
+            is_outward = src in self._victims and dst not in self._victims
+            is_slow = is_outward and random.random() < self._slow_link_share
             self._priorities[src, dst] = self._link_weight * random.random() - int(is_slow)
         return self._priorities[src, dst] + (1 - self._link_weight) * random.random()
