@@ -246,7 +246,7 @@ class TwoCopies(Node):
     members: tuple
     below: BestEffortBroadcast = component(BestEffortBroadcast)
     has_relayed: bool = volatile(False)
-    copies: int = volatile(0)
+    heard: set = volatile(set())
 
     def on_broadcast(self, src, m):
         if not self.has_relayed:
@@ -255,8 +255,8 @@ class TwoCopies(Node):
 
     def on_deliver(self, src, m):
         self.on_broadcast(src, m)
-        self.copies += 1
-        if self.copies == 2:
+        self.heard.add(m.sender)
+        if len(self.heard) == 2:
             self.trigger(Deliver("p1", m.payload))
 
 
@@ -268,4 +268,4 @@ def test_victims_talk_among_themselves_before_they_crash():
         properties=broadcast.uniform_agreement(),
         faults=Faults(links="reliable", failures="crash-stop", crashable=2),
     )
-    assert sample(model, 30_000, crashes=2).property == "UniformAgreement"
+    assert sample(model, 5_000, crashes=2).property == "UniformAgreement"
